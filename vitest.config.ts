@@ -1,9 +1,9 @@
 import { defineConfig } from "vitest/config";
-import { compiledModules, fromCompiled } from "./tools/checks/compiled-sources.js";
-import { failedTests } from "./tools/checks/failed-tests.js";
-import { LongestFirst } from "./tools/checks/longest-first.js";
-import { SlowBuilds } from "./tools/checks/slow-builds.js";
-import { GROUPS, PRODUCT_TESTS } from "./tools/checks/test-groups.js";
+import { compiledModules, fromCompiled } from "./tools/checks/compiled-sources.ts";
+import { failedTests } from "./tools/checks/failed-tests.ts";
+import { LongestFirst } from "./tools/checks/longest-first.ts";
+import { SlowBuilds } from "./tools/checks/slow-builds.ts";
+import { GROUPS, PRODUCT_TESTS } from "./tools/checks/test-groups.ts";
 
 // Tests import workspace packages from source, so a stale build is never tested.
 const conditions = ["d-engine-source", "node", "import", "default"];
@@ -26,7 +26,7 @@ const setupFiles = [
 /** Node.js loads the shipped build itself, without a transform. */
 const shipped = /\/lib\/.*\.cjs$/;
 const shared = {
-  setupFiles: [...setupFiles, "tools/harness/src/test-environment.ts"] as string[],
+  setupFiles: [...setupFiles, "tools/harness/test-environment.ts"] as string[],
   pool: "forks",
   testTimeout: 60_000,
   // Poll long enough for a busy machine.

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import type { Measurement } from "./judge/figures.js";
-import { describeCommit, describeMachine, type MachineFacts } from "./machine/describe.js";
-import type { MachineUse } from "./machine/machine-watch.js";
-import type { Table } from "./report/scenario-table.js";
-import type { ScenarioName } from "./scenarios/index.js";
+import type { Measurement } from "./judge/figures.ts";
+import { describeCommit, describeMachine, type MachineFacts } from "./machine/describe.ts";
+import type { MachineUse } from "./machine/machine-watch.ts";
+import type { Table } from "./report/scenario-table.ts";
+import type { ScenarioName } from "./scenarios/index.ts";
 
 /** Increment when older result files become unreadable. */
 const FORMAT = 1;

@@ -3,12 +3,12 @@ import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { reportSkipped } from "../tools/checks/interop/foreign-client.js";
-import { readBenchResult } from "./bench-result.js";
-import { missingFor, TRAITS } from "./jobs/subjects.js";
-import { judge } from "./judge/judge.js";
-import { SIZE_TARGETS } from "./judge/size-targets.js";
-import { QUEUES } from "./queues/queues.js";
+import { reportSkipped } from "../tools/checks/interop/foreign-client.ts";
+import { readBenchResult } from "./bench-result.ts";
+import { missingFor, TRAITS } from "./jobs/subjects.ts";
+import { judge } from "./judge/judge.ts";
+import { SIZE_TARGETS } from "./judge/size-targets.ts";
+import { QUEUES } from "./queues/queues.ts";
 
 const root = join(import.meta.dirname, "..");
 /** `npm run test:long` builds it. */

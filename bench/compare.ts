@@ -1,11 +1,11 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Figures, Measurement } from "./judge/figures.js";
-import { describeLoad, type Load } from "./load/load.js";
-import { cpuMicros } from "./machine/cpu-time.js";
-import { countsPer, type KernelCounts, kernelCounts } from "./machine/kernel-counts.js";
-import type { ScenarioContext } from "./scenarios/scenario.js";
-import type { Subject, SubjectName, System, SystemOptions } from "./systems/system.js";
+import type { Figures, Measurement } from "./judge/figures.ts";
+import { describeLoad, type Load } from "./load/load.ts";
+import { cpuMicros } from "./machine/cpu-time.ts";
+import { countsPer, type KernelCounts, kernelCounts } from "./machine/kernel-counts.ts";
+import type { ScenarioContext } from "./scenarios/scenario.ts";
+import type { Subject, SubjectName, System, SystemOptions } from "./systems/system.ts";
 
 const failuresMax = 10;
 

@@ -1,20 +1,20 @@
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { JOB_COST_HELP, jobCost } from "./job-cost/job-cost.js";
-import { JOBS, JOBS_HELP } from "./jobs/jobs.js";
-import { measureRows } from "./jobs/measure-rows.js";
-import { judge } from "./judge/judge.js";
-import { MACHINES_HELP, machines } from "./machines/machines.js";
-import { QUEUES, QUEUES_HELP } from "./queues/queues.js";
-import { REDIS_HELP, redis } from "./redis/redis.js";
-import { regress } from "./regress.js";
-import { printJudgements, printScenario } from "./report/print.js";
-import { REPORT_HELP, report } from "./report/report.js";
-import { run } from "./run.js";
-import { scale } from "./scale/scale.js";
-import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.js";
-import { parseRun } from "./settings.js";
-import { STEPS_HELP, steps } from "./steps/steps.js";
+import { JOB_COST_HELP, jobCost } from "./job-cost/job-cost.ts";
+import { JOBS, JOBS_HELP } from "./jobs/jobs.ts";
+import { measureRows } from "./jobs/measure-rows.ts";
+import { judge } from "./judge/judge.ts";
+import { MACHINES_HELP, machines } from "./machines/machines.ts";
+import { QUEUES, QUEUES_HELP } from "./queues/queues.ts";
+import { REDIS_HELP, redis } from "./redis/redis.ts";
+import { regress } from "./regress.ts";
+import { printJudgements, printScenario } from "./report/print.ts";
+import { REPORT_HELP, report } from "./report/report.ts";
+import { run } from "./run.ts";
+import { scale } from "./scale/scale.ts";
+import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.ts";
+import { parseRun } from "./settings.ts";
+import { STEPS_HELP, steps } from "./steps/steps.ts";
 
 const names = Object.keys(SCENARIOS) as ScenarioName[];
 const list = (named: readonly ScenarioName[]) =>

@@ -7,11 +7,11 @@ import {
   readBenchResult,
   type TableName,
   writeBenchResult,
-} from "./bench-result.js";
-import { disturbances, type MachineWatch, processorCount } from "./machine/machine-watch.js";
-import { printTable } from "./report/print.js";
-import type { Table } from "./report/scenario-table.js";
-import { positive } from "./settings.js";
+} from "./bench-result.ts";
+import { disturbances, type MachineWatch, processorCount } from "./machine/machine-watch.ts";
+import { printTable } from "./report/print.ts";
+import type { Table } from "./report/scenario-table.ts";
+import { positive } from "./settings.ts";
 
 export interface TableOptions {
   readonly dir: string;

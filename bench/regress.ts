@@ -1,12 +1,12 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { type BenchResult, readBenchResult } from "./bench-result.js";
-import { type Change, compareResults } from "./judge/regress.js";
-import { printTable } from "./report/print.js";
-import { changeTable } from "./report/verdict-table.js";
-import { run } from "./run.js";
-import { parseRun, RUN_OPTIONS } from "./settings.js";
+import { type BenchResult, readBenchResult } from "./bench-result.ts";
+import { type Change, compareResults } from "./judge/regress.ts";
+import { printTable } from "./report/print.ts";
+import { changeTable } from "./report/verdict-table.ts";
+import { run } from "./run.ts";
+import { parseRun, RUN_OPTIONS } from "./settings.ts";
 
 const releases = "bench/results";
 

@@ -3,12 +3,12 @@ import {
   emptyResult,
   type ScenarioResult,
   writeBenchResult,
-} from "./bench-result.js";
-import { disturbances, MachineWatch, processorCount } from "./machine/machine-watch.js";
-import { SCENARIOS, type ScenarioName } from "./scenarios/index.js";
-import type { Scenario } from "./scenarios/scenario.js";
-import type { RunSettings } from "./settings.js";
-import { createWorkspace } from "./workspace.js";
+} from "./bench-result.ts";
+import { disturbances, MachineWatch, processorCount } from "./machine/machine-watch.ts";
+import { SCENARIOS, type ScenarioName } from "./scenarios/index.ts";
+import type { Scenario } from "./scenarios/scenario.ts";
+import type { RunSettings } from "./settings.ts";
+import { createWorkspace } from "./workspace.ts";
 
 /**
  * Runs the scenarios in order and reports progress on stderr. A failed scenario is recorded in

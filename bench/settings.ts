@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { ON_REQUEST, SCENARIOS, type ScenarioName, SIZE_SCENARIOS } from "./scenarios/index.js";
-import type { Comparisons, Scale } from "./scenarios/scenario.js";
+import { ON_REQUEST, SCENARIOS, type ScenarioName, SIZE_SCENARIOS } from "./scenarios/index.ts";
+import type { Comparisons, Scale } from "./scenarios/scenario.ts";
 
 export interface RunSettings {
   readonly scenarios: readonly ScenarioName[];

@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort, spawnScript } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { hasChromium, openBrowser } from "../packages/d-engine/test/chromium.js";
+import { hasChromium, openBrowser } from "../test/host/chromium.ts";
+import { freePort, spawnScript } from "../tools/harness/index.ts";
 
 const fileOf = (name: string) => join(import.meta.dirname, "agent", name);
 

@@ -4,8 +4,8 @@ import { Agent, get } from "node:http";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
-import { temporaryDirectory } from "../packages/d-engine/test/engine-in.js";
-import { freeAddress } from "../packages/server/test/access/node-with-users.js";
+import { temporaryDirectory } from "../test/host/engine-in.ts";
+import { freeAddress } from "../test/server/access/node-with-users.ts";
 
 const names = ["ann", "bob", "cy"];
 const kills = 6;

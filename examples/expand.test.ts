@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { expect, it } from "vitest";
+import { freePort } from "../tools/harness/index.ts";
 
 it("examples/expand grows one node to three voters under load, and no write fails", async () => {
   const program = join(import.meta.dirname, "expand/main.mjs");

@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { expect, it } from "vitest";
+import { freePort } from "../tools/harness/index.ts";
 
 it("examples/three-nodes survives the leader's crash and lets the crashed node rejoin", async () => {
   const folder = mkdtempSync(join(tmpdir(), "three-nodes-"));

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { eachLine, freePort, Prng, spawnScript } from "@d-engine/harness";
 import { SharedEngine } from "d-engine";
 import { queue } from "d-engine/jobs";
 import { describe, it, type TestContext } from "vitest";
-import { hasChromium, openBrowser } from "../packages/d-engine/test/chromium.js";
+import { hasChromium, openBrowser } from "../test/host/chromium.ts";
+import { eachLine, freePort, Prng, spawnScript } from "../tools/harness/index.ts";
 
 interface Page {
   readonly entries: { key: string; value: { name: string; at: string; history: string[] } }[];

@@ -4,9 +4,9 @@ import type { ClientRequest } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { SharedEngine } from "d-engine";
 import { queue } from "d-engine/jobs";
-import { answerRequests } from "../asked-process.js";
-import { fillKeys, nthKey, ScratchKeys, stride } from "../load/keys.js";
-import type { BackupAnswer, BackupRequest } from "./backup-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import { fillKeys, nthKey, ScratchKeys, stride } from "../load/keys.ts";
+import type { BackupAnswer, BackupRequest } from "./backup-requests.ts";
 
 const keys = 10_000;
 const steadyStepMs = 10;

@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
 import type { SharedConfig } from "d-engine";
-import { AskedProcess } from "../asked-process.js";
+import { AskedProcess } from "../asked-process.ts";
 
 export type BackupRequest =
   | {
@@ -41,5 +41,5 @@ export interface BackupAnswer {
 export type BackupProcess = AskedProcess<BackupRequest, BackupAnswer>;
 
 export function backupProcess(name: string): BackupProcess {
-  return new AskedProcess(name, fileURLToPath(new URL("./backup-process.js", import.meta.url)));
+  return new AskedProcess(name, fileURLToPath(new URL("./backup-process.ts", import.meta.url)));
 }

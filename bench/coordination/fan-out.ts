@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { EngineClient } from "d-engine";
-import type { FanOut, FanOutRound } from "./node-requests.js";
-import { Watchers } from "./watchers.js";
+import type { FanOut, FanOutRound } from "./node-requests.ts";
+import { Watchers } from "./watchers.ts";
 
 const rounds = 20;
 const warmUpRounds = 5;

@@ -2,11 +2,11 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { connect } from "d-engine/client";
-import { answerRequests } from "../asked-process.js";
-import { nthKey, ScratchKeys } from "../load/keys.js";
-import { memoryInUse } from "../load/memory.js";
-import { PutLoad } from "../load/put-load.js";
-import { fanOut } from "./fan-out.js";
+import { answerRequests } from "../asked-process.ts";
+import { nthKey, ScratchKeys } from "../load/keys.ts";
+import { memoryInUse } from "../load/memory.ts";
+import { PutLoad } from "../load/put-load.ts";
+import { fanOut } from "./fan-out.ts";
 import type {
   FanOut,
   NodeAnswer,
@@ -14,8 +14,8 @@ import type {
   NodeSetup,
   PutOptions,
   WatchersWanted,
-} from "./node-requests.js";
-import { Watchers } from "./watchers.js";
+} from "./node-requests.ts";
+import { Watchers } from "./watchers.ts";
 
 const readyTimeoutMs = 30_000;
 /** Generous, so that calls do not time out on a busy machine. */

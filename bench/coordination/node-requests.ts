@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
-import type { LoadWindow } from "../load/put-load.js";
+import { AskedProcess } from "../asked-process.ts";
+import type { LoadWindow } from "../load/put-load.ts";
 
 /** Requests to the node's process. Each gets one `NodeAnswer`. */
 export type NodeRequest =
@@ -59,7 +59,7 @@ export async function withNode<T>(
   setup: NodeSetup,
   use: (node: NodeProcess) => Promise<T>,
 ): Promise<T> {
-  const program = fileURLToPath(new URL("./node-process.js", import.meta.url));
+  const program = fileURLToPath(new URL("./node-process.ts", import.meta.url));
   const args = ["--expose-gc", "--max-old-space-size=8192"];
   const node: NodeProcess = new AskedProcess("node", program, args);
   try {

@@ -1,7 +1,7 @@
 /** The child process that runs an idle node, or just a timer as the baseline. */
 import { EmbeddedEngine } from "d-engine";
-import { answerRequests } from "../asked-process.js";
-import type { IdleAnswer, IdleRequest } from "./idle-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import type { IdleAnswer, IdleRequest } from "./idle-requests.ts";
 
 const readyTimeoutMs = 120_000;
 const wakeEveryMs = 100;

@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
+import { AskedProcess } from "../asked-process.ts";
 
 export type IdleRequest =
   | {
@@ -20,6 +20,6 @@ export interface IdleAnswer {
 export type IdleProcess = AskedProcess<IdleRequest, IdleAnswer>;
 
 export function idleProcess(name: string): IdleProcess {
-  const program = fileURLToPath(new URL("./idle-process.js", import.meta.url));
+  const program = fileURLToPath(new URL("./idle-process.ts", import.meta.url));
   return new AskedProcess(name, program);
 }

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { type EngineClient, SharedEngine } from "d-engine";
 import { type Job, queue } from "d-engine/jobs";
-import { answerRequests } from "../asked-process.js";
-import { PAYLOAD_BYTES } from "../jobs/job-calls.js";
-import { type CostRequest, GROUP_JOBS, type Kind, RESULT_BYTES, SLOTS } from "./cost-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import { PAYLOAD_BYTES } from "../jobs/job-calls.ts";
+import { type CostRequest, GROUP_JOBS, type Kind, RESULT_BYTES, SLOTS } from "./cost-requests.ts";
 
 interface Data {
   readonly number: number;

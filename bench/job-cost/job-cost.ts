@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { AskedProcess, profilingFlags } from "../asked-process.js";
-import { PAYLOAD_BYTES } from "../jobs/job-calls.js";
-import { counted, medianRatio, summary } from "../jobs/job-rows.js";
-import { sum } from "../jobs/testbed.js";
-import { MachineWatch } from "../machine/machine-watch.js";
-import { finishTable, parseTableOptions, type TableOptions } from "../own-table.js";
-import { times, whole } from "../report/text.js";
-import { createWorkspace } from "../workspace.js";
+import { AskedProcess, profilingFlags } from "../asked-process.ts";
+import { PAYLOAD_BYTES } from "../jobs/job-calls.ts";
+import { counted, medianRatio, summary } from "../jobs/job-rows.ts";
+import { sum } from "../jobs/testbed.ts";
+import { MachineWatch } from "../machine/machine-watch.ts";
+import { finishTable, parseTableOptions, type TableOptions } from "../own-table.ts";
+import { times, whole } from "../report/text.ts";
+import { createWorkspace } from "../workspace.ts";
 import {
   type CostRequest,
   GROUP_JOBS,
@@ -15,7 +15,7 @@ import {
   type Kind,
   RESULT_BYTES,
   SLOTS,
-} from "./cost-requests.js";
+} from "./cost-requests.ts";
 
 export const JOB_COST_HELP = `job-cost  measures the CPU time of a job with a group, a parent, onComplete or a large result, next to a
           plain job. It takes --repetitions, --seconds, --profile, --dir and --json.`;
@@ -31,7 +31,7 @@ const labels: Readonly<Record<Kind, string>> = {
 /** Turns `--seconds` into a number of jobs. All kinds run as many, so that they share a fixed cost alike. */
 const jobsPerSecond = 4_000;
 const warmUpRounds = 2;
-const program = fileURLToPath(new URL("./cost-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./cost-process.ts", import.meta.url));
 
 /** Measures what the features of a job cost, and prints the table. */
 export async function jobCost(args: readonly string[]): Promise<number> {

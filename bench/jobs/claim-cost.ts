@@ -1,5 +1,5 @@
-import { times, whole } from "../report/text.js";
-import type { JobChild } from "./job-child.js";
+import { times, whole } from "../report/text.ts";
+import type { JobChild } from "./job-child.ts";
 import {
   counted,
   type JobContext,
@@ -7,8 +7,8 @@ import {
   type Measure,
   medianRatio,
   summary,
-} from "./job-rows.js";
-import { sum, Testbed } from "./testbed.js";
+} from "./job-rows.ts";
+import { sum, Testbed } from "./testbed.ts";
 
 interface Backlog {
   readonly jobs: number;

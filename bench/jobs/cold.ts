@@ -1,9 +1,9 @@
-import { median } from "../judge/statistics.js";
-import { millis, times } from "../report/text.js";
-import type { ColdCall } from "./job-calls.js";
-import { type JobContext, type JobRow, type Measure, medianRatio, summary } from "./job-rows.js";
-import type { Subject } from "./subjects.js";
-import { Testbed } from "./testbed.js";
+import { median } from "../judge/statistics.ts";
+import { millis, times } from "../report/text.ts";
+import type { ColdCall } from "./job-calls.ts";
+import { type JobContext, type JobRow, type Measure, medianRatio, summary } from "./job-rows.ts";
+import type { Subject } from "./subjects.ts";
+import { Testbed } from "./testbed.ts";
 
 const gapMs = 50;
 const rows: readonly { call: ColdCall; what: string; target: string }[] = [

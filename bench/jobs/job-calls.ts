@@ -1,4 +1,4 @@
-import type { JobCalls } from "./job-process.js";
+import type { JobCalls } from "./job-process.ts";
 
 export const PAYLOAD_BYTES = 256;
 

@@ -1,9 +1,9 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess, profilingFlags } from "../asked-process.js";
-import type { JobRequest } from "./job-calls.js";
-import type { JobCalls } from "./job-process.js";
+import { AskedProcess, profilingFlags } from "../asked-process.ts";
+import type { JobRequest } from "./job-calls.ts";
+import type { JobCalls } from "./job-process.ts";
 
-const program = fileURLToPath(new URL("./job-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./job-process.ts", import.meta.url));
 
 /** A child process that runs the functions of `job-process.ts`, one at a time. */
 export class JobChild extends AskedProcess<JobRequest, unknown> {

@@ -4,11 +4,11 @@ import { EmbeddedEngine, type Engine } from "d-engine";
 import { connect, type EngineClient } from "d-engine/client";
 import type { QueueSettings } from "d-engine/jobs";
 import type { Redis } from "ioredis";
-import { answerRequests } from "../asked-process.js";
-import { memoryInUse } from "../load/memory.js";
-import { loadBuild } from "../peers/load-build.js";
-import { openStore } from "../peers/open-store.js";
-import type { BenchQueue, Closable, JobLoad, Payload, WorkSettings } from "./bench-queue.js";
+import { answerRequests } from "../asked-process.ts";
+import { memoryInUse } from "../load/memory.ts";
+import { loadBuild } from "../peers/load-build.ts";
+import { openStore } from "../peers/open-store.ts";
+import type { BenchQueue, Closable, JobLoad, Payload, WorkSettings } from "./bench-queue.ts";
 import {
   type ColdCall,
   type JobRequest,
@@ -16,12 +16,12 @@ import {
   machineMs,
   PAYLOAD_BYTES,
   type Store,
-} from "./job-calls.js";
-import { openPgBossQueue } from "./open-pg-boss-queue.js";
-import { openOwnQueue } from "./open-queue.js";
-import { openSqliteQueue } from "./open-sqlite-queue.js";
-import { openWorkflowQueue } from "./open-workflow-queue.js";
-import type { Subject } from "./subjects.js";
+} from "./job-calls.ts";
+import { openPgBossQueue } from "./open-pg-boss-queue.ts";
+import { openOwnQueue } from "./open-queue.ts";
+import { openSqliteQueue } from "./open-sqlite-queue.ts";
+import { openWorkflowQueue } from "./open-workflow-queue.ts";
+import type { Subject } from "./subjects.ts";
 
 const fillBatch = 500;
 const fillConcurrency = 4;
@@ -50,7 +50,7 @@ async function openQueue(subject: Subject, load: JobLoad): Promise<BenchQueue> {
   if (subject === "queue()" || subject === "baseline")
     return openOwnQueue(client!, load, joined.kind === "directory" ? joined.checkout : undefined);
   // BullMQ takes long to load, and most processes do not need it.
-  const { openBullQueue } = await import("./open-bull-queue.js");
+  const { openBullQueue } = await import("./open-bull-queue.ts");
   return openBullQueue(client ?? redis!, load);
 }
 

@@ -1,7 +1,7 @@
-import { median, spread } from "../judge/statistics.js";
-import { percent } from "../report/text.js";
-import type { JobLoad } from "./bench-queue.js";
-import type { Subject } from "./subjects.js";
+import { median, spread } from "../judge/statistics.ts";
+import { percent } from "../report/text.ts";
+import type { JobLoad } from "./bench-queue.ts";
+import type { Subject } from "./subjects.ts";
 
 /** A number of worker processes, and how many jobs each runs at a time. */
 export interface Shape {

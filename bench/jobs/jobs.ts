@@ -1,10 +1,10 @@
-import { backlogCost, groupCost } from "./claim-cost.js";
-import { cold } from "./cold.js";
-import { PAYLOAD_BYTES } from "./job-calls.js";
-import { latency } from "./latency.js";
-import { ROW_DEFAULTS, type RowsCommand } from "./measure-rows.js";
-import { memory } from "./memory.js";
-import { recovery, valkeyRecovery } from "./recovery.js";
+import { backlogCost, groupCost } from "./claim-cost.ts";
+import { cold } from "./cold.ts";
+import { PAYLOAD_BYTES } from "./job-calls.ts";
+import { latency } from "./latency.ts";
+import { ROW_DEFAULTS, type RowsCommand } from "./measure-rows.ts";
+import { memory } from "./memory.ts";
+import { recovery, valkeyRecovery } from "./recovery.ts";
 
 export const JOBS: RowsCommand = {
   name: "jobs",

@@ -1,7 +1,7 @@
-import { median } from "../judge/statistics.js";
-import { millis, times } from "../report/text.js";
-import { type JobRow, type Measure, medianRatio, summary } from "./job-rows.js";
-import { runJobs, withTestbeds } from "./testbed.js";
+import { median } from "../judge/statistics.ts";
+import { millis, times } from "../report/text.ts";
+import { type JobRow, type Measure, medianRatio, summary } from "./job-rows.ts";
+import { runJobs, withTestbeds } from "./testbed.ts";
 
 const gapMs = 5;
 

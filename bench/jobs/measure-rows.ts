@@ -1,13 +1,13 @@
 /** The command line and the loop that `bench queues` and `bench jobs` share. */
 import { chmodSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { MachineWatch } from "../machine/machine-watch.js";
-import { finishTable, openSavedRun } from "../own-table.js";
-import { NOT_MEASURED } from "../report/readings.js";
-import { builtCheckout, positive } from "../settings.js";
-import { createWorkspace } from "../workspace.js";
-import type { JobRow, Measure, Shape } from "./job-rows.js";
-import { missingFor, SUBJECTS, type Subject, settingsOf, TRAITS } from "./subjects.js";
+import { MachineWatch } from "../machine/machine-watch.ts";
+import { finishTable, openSavedRun } from "../own-table.ts";
+import { NOT_MEASURED } from "../report/readings.ts";
+import { builtCheckout, positive } from "../settings.ts";
+import { createWorkspace } from "../workspace.ts";
+import type { JobRow, Measure, Shape } from "./job-rows.ts";
+import { missingFor, SUBJECTS, type Subject, settingsOf, TRAITS } from "./subjects.ts";
 
 /** A table that has a column for each subject. */
 export interface RowsCommand {

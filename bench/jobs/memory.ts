@@ -1,7 +1,7 @@
-import { whole } from "../report/text.js";
-import { PAYLOAD_BYTES } from "./job-calls.js";
-import { counted, type JobRow, type Measure } from "./job-rows.js";
-import { Testbed } from "./testbed.js";
+import { whole } from "../report/text.ts";
+import { PAYLOAD_BYTES } from "./job-calls.ts";
+import { counted, type JobRow, type Measure } from "./job-rows.ts";
+import { Testbed } from "./testbed.ts";
 
 /** Measures how much the store's process grows per waiting job, history included. */
 export const memory: Measure = async (context) => {

@@ -9,7 +9,7 @@ import {
   type Payload,
   RECORD_PREFIX,
   SCHEDULE_CRON,
-} from "./bench-queue.js";
+} from "./bench-queue.ts";
 
 const name = "bench";
 /** BullMQ keeps as many completed jobs as `queue()` does by default. */

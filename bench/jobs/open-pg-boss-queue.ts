@@ -1,11 +1,11 @@
-import { importPeer } from "../peers/peer-packages.js";
+import { importPeer } from "../peers/peer-packages.ts";
 import {
   type BenchQueue,
   type JobLoad,
   type Payload,
   SCHEDULE_CRON,
   SCHEDULE_PERIOD_MS,
-} from "./bench-queue.js";
+} from "./bench-queue.ts";
 
 interface Database {
   executeSql(text: string, values?: unknown[]): Promise<{ rows: { count: number }[] }>;

@@ -1,6 +1,6 @@
 import { isEngineError } from "d-engine";
 import type { EngineClient } from "d-engine/client";
-import { loadBuild } from "../peers/load-build.js";
+import { loadBuild } from "../peers/load-build.ts";
 import {
   type BenchQueue,
   delayMsOf,
@@ -8,7 +8,7 @@ import {
   type Payload,
   RECORD_PREFIX,
   SCHEDULE_CRON,
-} from "./bench-queue.js";
+} from "./bench-queue.ts";
 
 /** Only the loss of a killed worker's job is expected. */
 function onError(error: unknown): void {

@@ -1,6 +1,6 @@
-import { openDatabase } from "../peers/open-store.js";
-import { importPeer } from "../peers/peer-packages.js";
-import { type BenchQueue, delayMsOf, type JobLoad, type Payload } from "./bench-queue.js";
+import { openDatabase } from "../peers/open-store.ts";
+import { importPeer } from "../peers/peer-packages.ts";
+import { type BenchQueue, delayMsOf, type JobLoad, type Payload } from "./bench-queue.ts";
 
 interface Plainjob {
   better(database: unknown): unknown;

@@ -1,6 +1,6 @@
-import { connectOpenWorkflow } from "../peers/openworkflow.js";
-import { peer } from "../peers/peer-packages.js";
-import type { BenchQueue, Handler, JobLoad, Payload } from "./bench-queue.js";
+import { connectOpenWorkflow } from "../peers/openworkflow.ts";
+import { peer } from "../peers/peer-packages.ts";
+import type { BenchQueue, Handler, JobLoad, Payload } from "./bench-queue.ts";
 
 type Sql = (text: TemplateStringsArray, ...values: unknown[]) => Promise<{ count: number }>;
 

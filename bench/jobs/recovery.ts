@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { millis } from "../report/text.js";
-import type { WorkSettings } from "./bench-queue.js";
-import { machineMs } from "./job-calls.js";
-import { counted, type JobContext, type JobRow, type Measure, summary } from "./job-rows.js";
-import type { Subject } from "./subjects.js";
-import { runJobs, Testbed, untilRun } from "./testbed.js";
+import { millis } from "../report/text.ts";
+import type { WorkSettings } from "./bench-queue.ts";
+import { machineMs } from "./job-calls.ts";
+import { counted, type JobContext, type JobRow, type Measure, summary } from "./job-rows.ts";
+import type { Subject } from "./subjects.ts";
+import { runJobs, Testbed, untilRun } from "./testbed.ts";
 
 const clusterTtlMs = 2_000;
 /** Lets the surviving worker become idle before the kill. */

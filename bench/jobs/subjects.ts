@@ -1,7 +1,7 @@
 /** The queues that the benchmark compares: what each needs, what it can do, and how it is set up. */
-import { peerVersion } from "../peers/peer-packages.js";
-import { postgresVersion } from "../peers/postgres-server.js";
-import { findValkey } from "../peers/valkey-server.js";
+import { peerVersion } from "../peers/peer-packages.ts";
+import { postgresVersion } from "../peers/postgres-server.ts";
+import { findValkey } from "../peers/valkey-server.ts";
 
 export const SUBJECTS = [
   "queue()",

@@ -1,14 +1,14 @@
 import { chmodSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freeAddresses } from "@d-engine/harness";
-import { startPostgres } from "../peers/postgres-server.js";
-import { startValkey } from "../peers/valkey-server.js";
-import type { WorkSettings } from "./bench-queue.js";
-import type { Store } from "./job-calls.js";
-import { JobChild } from "./job-child.js";
-import type { JobContext } from "./job-rows.js";
-import type { Subject } from "./subjects.js";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import { startPostgres } from "../peers/postgres-server.ts";
+import { startValkey } from "../peers/valkey-server.ts";
+import type { WorkSettings } from "./bench-queue.ts";
+import type { Store } from "./job-calls.ts";
+import { JobChild } from "./job-child.ts";
+import type { JobContext } from "./job-rows.ts";
+import type { Subject } from "./subjects.ts";
 
 const pollMs = 50;
 /** Long enough for BullMQ on Valkey to find a stalled job. */

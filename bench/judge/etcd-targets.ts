@@ -1,4 +1,4 @@
-import type { Target } from "./targets.js";
+import type { Target } from "./targets.ts";
 
 const clusters = [
   { scenario: "etcd-client-alone", where: "one node" },

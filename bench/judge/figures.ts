@@ -1,4 +1,4 @@
-import { millis, rate, times, whole } from "../report/text.js";
+import { millis, rate, times, whole } from "../report/text.ts";
 
 interface FigureKind {
   readonly title: string;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { benchResult, type ScenarioResult } from "../bench-result.js";
-import type { Figures } from "./figures.js";
-import { judge } from "./judge.js";
-import { compareResults } from "./regress.js";
-import type { Target } from "./targets.js";
+import { benchResult, type ScenarioResult } from "../bench-result.ts";
+import type { Figures } from "./figures.ts";
+import { judge } from "./judge.ts";
+import { compareResults } from "./regress.ts";
+import type { Target } from "./targets.ts";
 
 const what = "put, 1000 callers";
 const quiet = { loadBefore: 0, loadAfter: 1, calibrationSpread: 0 };

@@ -1,8 +1,8 @@
-import type { BenchResult } from "../bench-result.js";
-import { valuesOf } from "./figures.js";
-import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.js";
-import { quantile } from "./statistics.js";
-import { TARGETS, type Target } from "./targets.js";
+import type { BenchResult } from "../bench-result.ts";
+import { valuesOf } from "./figures.ts";
+import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.ts";
+import { quantile } from "./statistics.ts";
+import { TARGETS, type Target } from "./targets.ts";
 
 /** The median decides. A miss is within noise if the confidence interval includes the target. */
 export type Verdict = "reached" | "missed, within noise" | "missed" | "not measured";

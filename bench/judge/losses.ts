@@ -1,7 +1,7 @@
-import type { BenchResult, JobsResult, ScenarioResult } from "../bench-result.js";
-import { NOT_MEASURED, readCell } from "../report/readings.js";
-import { findMeasurement, ratios } from "./ratios.js";
-import { median } from "./statistics.js";
+import type { BenchResult, JobsResult, ScenarioResult } from "../bench-result.ts";
+import { NOT_MEASURED, readCell } from "../report/readings.ts";
+import { findMeasurement, ratios } from "./ratios.ts";
+import { median } from "./statistics.ts";
 
 const peer = /^(?:etcd|Valkey|SQLite)/;
 

@@ -1,5 +1,5 @@
-import { type FigureName, type Measurement, valuesOf } from "./figures.js";
-import { type Interval, median, medianInterval } from "./statistics.js";
+import { type FigureName, type Measurement, valuesOf } from "./figures.ts";
+import { type Interval, median, medianInterval } from "./statistics.ts";
 
 /** A sample median with its confidence interval. */
 export interface Estimate extends Interval {

@@ -1,7 +1,7 @@
-import type { BenchResult, ScenarioResult } from "../bench-result.js";
-import { SCENARIOS, type ScenarioName } from "../scenarios/index.js";
-import { FIGURES, type FigureName, type Measurement, mainFigure, valuesOf } from "./figures.js";
-import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.js";
+import type { BenchResult, ScenarioResult } from "../bench-result.ts";
+import { SCENARIOS, type ScenarioName } from "../scenarios/index.ts";
+import { FIGURES, type FigureName, type Measurement, mainFigure, valuesOf } from "./figures.ts";
+import { type Estimate, estimate, findMeasurement, ratios } from "./ratios.ts";
 
 /** Smaller changes are ignored, even if statistically significant. */
 const changeMin = 0.1;

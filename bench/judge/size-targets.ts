@@ -1,4 +1,4 @@
-import type { Target } from "./targets.js";
+import type { Target } from "./targets.ts";
 
 /** 300 MB. */
 const memoryMebibytes = 286;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { median, medianInterval, quantile, spread } from "./statistics.js";
+import { median, medianInterval, quantile, spread } from "./statistics.ts";
 
 describe("median and spread", () => {
   it.each([

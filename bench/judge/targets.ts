@@ -1,7 +1,7 @@
-import type { ScenarioName } from "../scenarios/index.js";
-import { ETCD_TARGETS } from "./etcd-targets.js";
-import type { FigureName } from "./figures.js";
-import { SIZE_TARGETS } from "./size-targets.js";
+import type { ScenarioName } from "../scenarios/index.ts";
+import { ETCD_TARGETS } from "./etcd-targets.ts";
+import type { FigureName } from "./figures.ts";
+import { SIZE_TARGETS } from "./size-targets.ts";
 
 /** A performance target, usually a ratio to a reference in the same run. */
 export interface Target {

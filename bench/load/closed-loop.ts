@@ -1,6 +1,6 @@
-import { stride } from "./keys.js";
-import type { Latencies } from "./latencies.js";
-import { type LoadFigures, mustExist, type Operate } from "./load.js";
+import { stride } from "./keys.ts";
+import type { Latencies } from "./latencies.ts";
+import { type LoadFigures, mustExist, type Operate } from "./load.ts";
 
 export interface ClosedLoop {
   /** The number of concurrent operations. */

@@ -1,6 +1,6 @@
 import type { EngineClient } from "d-engine";
-import { Watchers } from "../coordination/watchers.js";
-import type { LoadFigures } from "./load.js";
+import { Watchers } from "../coordination/watchers.ts";
+import type { LoadFigures } from "./load.ts";
 
 export interface EventLoad {
   /** All watchers watch the same key, so each put yields this many events. */

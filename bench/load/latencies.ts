@@ -1,5 +1,5 @@
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
-import type { Figures } from "../judge/figures.js";
+import type { Figures } from "../judge/figures.ts";
 
 const nanosPerMilli = 1e6;
 const highestNanos = 3600e9;

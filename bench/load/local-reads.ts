@@ -1,5 +1,5 @@
-import { stride } from "./keys.js";
-import type { LoadFigures } from "./load.js";
+import { stride } from "./keys.ts";
+import type { LoadFigures } from "./load.ts";
 
 /** The number of reads between clock checks. */
 const burst = 256;

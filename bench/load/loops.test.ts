@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { runClosedLoop } from "./closed-loop.js";
-import { Latencies } from "./latencies.js";
-import { runOpenLoop } from "./open-loop.js";
-import { Schedule } from "./schedule.js";
+import { runClosedLoop } from "./closed-loop.ts";
+import { Latencies } from "./latencies.ts";
+import { runOpenLoop } from "./open-loop.ts";
+import { Schedule } from "./schedule.ts";
 
 const keys = [new Uint8Array(8)];
 

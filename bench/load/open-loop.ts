@@ -1,7 +1,7 @@
-import { stride } from "./keys.js";
-import type { Latencies } from "./latencies.js";
-import type { LoadFigures, Operate } from "./load.js";
-import { Schedule } from "./schedule.js";
+import { stride } from "./keys.ts";
+import type { Latencies } from "./latencies.ts";
+import type { LoadFigures, Operate } from "./load.ts";
+import { Schedule } from "./schedule.ts";
 
 export interface OpenLoop {
   readonly perSecond: number;

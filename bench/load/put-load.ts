@@ -1,6 +1,6 @@
-import type { Figures } from "../judge/figures.js";
-import { type KeySource, type Put, stride } from "./keys.js";
-import { StallMeter, type Stalls } from "./stall-meter.js";
+import type { Figures } from "../judge/figures.ts";
+import { type KeySource, type Put, stride } from "./keys.ts";
+import { StallMeter, type Stalls } from "./stall-meter.ts";
 
 /** Measurements over one time window of a running load. */
 export interface LoadWindow extends Stalls {

@@ -1,4 +1,4 @@
-import { ThreadClock } from "../machine/thread-clock.js";
+import { ThreadClock } from "../machine/thread-clock.ts";
 
 export interface Stalls {
   /** The longest gap between two event-loop iterations. */

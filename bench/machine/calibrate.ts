@@ -1,4 +1,4 @@
-import { quantile } from "../judge/statistics.js";
+import { quantile } from "../judge/statistics.ts";
 
 const loops = 40;
 const additions = 2_000_000;

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { numberIn } from "./kernel-counts.js";
+import { numberIn } from "./kernel-counts.ts";
 
 export const MEBIBYTE = 2 ** 20;
 

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
 import { platform } from "node:process";
 import { expect, it } from "vitest";
-import { countsPer, kernelCounts } from "./kernel-counts.js";
+import { countsPer, kernelCounts } from "./kernel-counts.ts";
 
 const calls = 1_000;
 

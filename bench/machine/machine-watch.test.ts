@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { disturbances, usedByOthers } from "./machine-watch.js";
-import { parseProcessorTicks } from "./processor-use.js";
+import { disturbances, usedByOthers } from "./machine-watch.ts";
+import { parseProcessorTicks } from "./processor-use.ts";
 
 const before = "cpu  100 10 50 1000 40 5 5 20 7 0\ncpu0 1 1 1 1 1 1 1 1\n";
 const after = "cpu  200 10 90 1040 40 5 15 30 7 0\ncpu0 1 1 1 1 1 1 1 1\n";

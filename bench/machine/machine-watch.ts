@@ -1,7 +1,7 @@
 import { cpus, loadavg } from "node:os";
-import { percent } from "../report/text.js";
-import { calibrationSpread } from "./calibrate.js";
-import { ownTicks, type ProcessorTicks, processorTicks } from "./processor-use.js";
+import { percent } from "../report/text.ts";
+import { calibrationSpread } from "./calibrate.ts";
+import { ownTicks, type ProcessorTicks, processorTicks } from "./processor-use.ts";
 
 /** How busy the machine was during a measurement. */
 export interface MachineUse {

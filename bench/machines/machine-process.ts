@@ -3,9 +3,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { Queue, Worker } from "bullmq";
 import { SharedEngine } from "d-engine";
 import { queue } from "d-engine/jobs";
-import { answerRequests } from "../asked-process.js";
-import { peer } from "../peers/peer-packages.js";
-import { CALLERS, type MachineRequest, type MachineTarget } from "./machine-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import { peer } from "../peers/peer-packages.ts";
+import { CALLERS, type MachineRequest, type MachineTarget } from "./machine-requests.ts";
 
 /** Adds a job with this many steps. */
 type Add = (steps: number) => Promise<unknown>;

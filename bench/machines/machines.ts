@@ -2,17 +2,17 @@ import { chmodSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { freeAddresses } from "@d-engine/harness";
-import { AskedProcess } from "../asked-process.js";
-import { medianRatio, summary } from "../jobs/job-rows.js";
-import { sum } from "../jobs/testbed.js";
-import { MachineWatch } from "../machine/machine-watch.js";
-import { finishTable, parseTableOptions, type TableOptions } from "../own-table.js";
-import { startPostgres } from "../peers/postgres-server.js";
-import { findValkey, startValkey } from "../peers/valkey-server.js";
-import { times, whole } from "../report/text.js";
-import { createWorkspace } from "../workspace.js";
-import { CALLERS, type MachineRequest, type MachineTarget } from "./machine-requests.js";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import { AskedProcess } from "../asked-process.ts";
+import { medianRatio, summary } from "../jobs/job-rows.ts";
+import { sum } from "../jobs/testbed.ts";
+import { MachineWatch } from "../machine/machine-watch.ts";
+import { finishTable, parseTableOptions, type TableOptions } from "../own-table.ts";
+import { startPostgres } from "../peers/postgres-server.ts";
+import { findValkey, startValkey } from "../peers/valkey-server.ts";
+import { times, whole } from "../report/text.ts";
+import { createWorkspace } from "../workspace.ts";
+import { CALLERS, type MachineRequest, type MachineTarget } from "./machine-requests.ts";
 
 export const MACHINES_HELP = `machines  measures jobs and steps on three members, next to BullMQ on Valkey and DBOS on Postgres, each with
           two replicas. It needs what steps needs, and Valkey 7.2 or newer. It takes --repetitions,
@@ -27,7 +27,7 @@ const loads = [
 /** Each of the three members compiles the whole state machine, which takes about 20,000 jobs. */
 const warmUpRuns = 6;
 const waitMsMax = 120_000;
-const program = fileURLToPath(new URL("./machine-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./machine-process.ts", import.meta.url));
 
 type Application = AskedProcess<MachineRequest, number>;
 

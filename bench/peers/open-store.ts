@@ -2,9 +2,9 @@ import { join } from "node:path";
 import { setImmediate as yieldOnce } from "node:timers/promises";
 import type { EngineClient } from "d-engine";
 import type { Redlock } from "d-engine/adapters/redlock";
-import { loadBuild } from "./load-build.js";
-import { peer } from "./peer-packages.js";
-import type { PeerOperation, PeerTarget } from "./peer-requests.js";
+import { loadBuild } from "./load-build.ts";
+import { peer } from "./peer-packages.ts";
+import type { PeerOperation, PeerTarget } from "./peer-requests.ts";
 
 /** Each operation takes the name of its key or lock. */
 export type Operations = Readonly<Record<PeerOperation, (name: string) => unknown>>;

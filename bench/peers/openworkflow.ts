@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { importPeer } from "./peer-packages.js";
+import { importPeer } from "./peer-packages.ts";
 
 export type OpenWorkflowStore =
   | { readonly kind: "postgres"; readonly url: string }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { ROOT } from "@d-engine/harness";
+import { ROOT } from "../../tools/harness/index.ts";
 
 const folder = join(ROOT, "bench", "peers");
 const requirePeer = createRequire(join(folder, "package.json"));

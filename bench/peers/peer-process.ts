@@ -1,9 +1,9 @@
 /** Generates load on one store. SQLite and the host of a `SharedEngine` run in this same process. */
-import { answerRequests } from "../asked-process.js";
-import { stride } from "../load/keys.js";
-import type { LoadFigures } from "../load/load.js";
-import { type Operations, openStore } from "./open-store.js";
-import type { PeerRequest } from "./peer-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import { stride } from "../load/keys.ts";
+import type { LoadFigures } from "../load/load.ts";
+import { type Operations, openStore } from "./open-store.ts";
+import type { PeerRequest } from "./peer-requests.ts";
 
 const fillBatchSize = 1_000;
 

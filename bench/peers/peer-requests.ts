@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
-import type { LoadFigures } from "../load/load.js";
+import { AskedProcess } from "../asked-process.ts";
+import type { LoadFigures } from "../load/load.ts";
 
 /** Each caller has a lock of its own, except in `one lock`. Only d-engine runs a `job`. */
 export type PeerOperation = "get" | "put" | "withLock" | "redlock" | "one lock" | "job";
@@ -27,7 +27,7 @@ export type PeerRequest =
 
 export type PeerProcess = AskedProcess<PeerRequest, LoadFigures | undefined>;
 
-const program = fileURLToPath(new URL("./peer-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./peer-process.ts", import.meta.url));
 
 /** Starts a process that will call one store. It writes its CPU profile to `profileDir`, if given. */
 export function startPeerProcess(name: string, profileDir: string | undefined): PeerProcess {

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { chownSync, existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { freeAddresses, Program } from "@d-engine/harness";
+import { freeAddresses, Program } from "../../tools/harness/index.ts";
 
 export interface PostgresServer extends AsyncDisposable {
   /** Names a database that the client must create, as DBOS does. */

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { freeAddresses, Program } from "@d-engine/harness";
+import { freeAddresses, Program } from "../../tools/harness/index.ts";
 
 export interface ValkeyServer extends AsyncDisposable {
   readonly pid: number;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { checkGroupOrder, checkRanOnce, scheduledRuns } from "./check-runs.js";
+import { checkGroupOrder, checkRanOnce, scheduledRuns } from "./check-runs.ts";
 
 const runsOf = (numbers: number[], dueMs?: number) =>
   numbers.map((number, startedMs) => ({ number, startedMs, waitedMs: 0, dueMs }));

@@ -1,6 +1,6 @@
 /** Checks that a queue did the work whose speed is reported. Each function throws if it did not. */
-import { SCHEDULE_PERIOD_MS } from "../jobs/bench-queue.js";
-import type { JobRun } from "../jobs/job-calls.js";
+import { SCHEDULE_PERIOD_MS } from "../jobs/bench-queue.ts";
+import type { JobRun } from "../jobs/job-calls.ts";
 
 /** `count` different jobs must have run, each of them once. */
 export function checkRanOnce(who: string, runs: readonly JobRun[], count: number): void {

@@ -1,12 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { SCHEDULE_PERIOD_MS } from "../jobs/bench-queue.js";
-import type { JobRun } from "../jobs/job-calls.js";
-import { type JobContext, type JobRow, type Measure, summary } from "../jobs/job-rows.js";
-import { runJobs } from "../jobs/testbed.js";
-import { quantile } from "../judge/statistics.js";
-import { millis } from "../report/text.js";
-import { scheduledRuns } from "./check-runs.js";
-import { checkCompleted, inTurns, type Team, withTeams } from "./teams.js";
+import { SCHEDULE_PERIOD_MS } from "../jobs/bench-queue.ts";
+import type { JobRun } from "../jobs/job-calls.ts";
+import { type JobContext, type JobRow, type Measure, summary } from "../jobs/job-rows.ts";
+import { runJobs } from "../jobs/testbed.ts";
+import { quantile } from "../judge/statistics.ts";
+import { millis } from "../report/text.ts";
+import { scheduledRuns } from "./check-runs.ts";
+import { checkCompleted, inTurns, type Team, withTeams } from "./teams.ts";
 
 const settings = { slots: 16 };
 const delayMs = 1_000;

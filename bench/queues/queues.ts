@@ -1,8 +1,8 @@
-import { PAYLOAD_BYTES } from "../jobs/job-calls.js";
-import { ROW_DEFAULTS, type RowsCommand } from "../jobs/measure-rows.js";
-import { SUBJECTS, TRAITS } from "../jobs/subjects.js";
-import { delays, schedules } from "./lateness.js";
-import { groups, records, throughput } from "./throughput.js";
+import { PAYLOAD_BYTES } from "../jobs/job-calls.ts";
+import { ROW_DEFAULTS, type RowsCommand } from "../jobs/measure-rows.ts";
+import { SUBJECTS, TRAITS } from "../jobs/subjects.ts";
+import { delays, schedules } from "./lateness.ts";
+import { groups, records, throughput } from "./throughput.ts";
 
 export const QUEUES: RowsCommand = {
   name: "queues",

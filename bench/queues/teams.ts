@@ -1,10 +1,10 @@
-import type { JobLoad } from "../jobs/bench-queue.js";
-import type { JobRun } from "../jobs/job-calls.js";
-import type { JobChild } from "../jobs/job-child.js";
-import type { JobContext } from "../jobs/job-rows.js";
-import { type Feature, type Subject, TRAITS } from "../jobs/subjects.js";
-import { type Testbed, withTestbeds } from "../jobs/testbed.js";
-import { checkRanOnce } from "./check-runs.js";
+import type { JobLoad } from "../jobs/bench-queue.ts";
+import type { JobRun } from "../jobs/job-calls.ts";
+import type { JobChild } from "../jobs/job-child.ts";
+import type { JobContext } from "../jobs/job-rows.ts";
+import { type Feature, type Subject, TRAITS } from "../jobs/subjects.ts";
+import { type Testbed, withTestbeds } from "../jobs/testbed.ts";
+import { checkRanOnce } from "./check-runs.ts";
 
 /** The processes that use one subject's queue. */
 export interface Team {

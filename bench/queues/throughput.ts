@@ -1,4 +1,4 @@
-import type { JobLoad } from "../jobs/bench-queue.js";
+import type { JobLoad } from "../jobs/bench-queue.ts";
 import {
   counted,
   type JobContext,
@@ -7,13 +7,13 @@ import {
   medianRatio,
   type Shape,
   summary,
-} from "../jobs/job-rows.js";
-import type { Subject } from "../jobs/subjects.js";
-import { runJobs } from "../jobs/testbed.js";
-import { quantile } from "../judge/statistics.js";
-import { rate, times } from "../report/text.js";
-import { checkGroupOrder } from "./check-runs.js";
-import { checkCompleted, inTurns, type Team, withTeams } from "./teams.js";
+} from "../jobs/job-rows.ts";
+import type { Subject } from "../jobs/subjects.ts";
+import { runJobs } from "../jobs/testbed.ts";
+import { quantile } from "../judge/statistics.ts";
+import { rate, times } from "../report/text.ts";
+import { checkGroupOrder } from "./check-runs.ts";
+import { checkCompleted, inTurns, type Team, withTeams } from "./teams.ts";
 
 interface Drain extends Shape {
   readonly load: JobLoad;

@@ -1,5 +1,5 @@
 import sortedBTree from "sorted-btree";
-import { batchHeaderBytes, paddedEnd, type RawLog, sectorBytes } from "./raw-log.js";
+import { batchHeaderBytes, paddedEnd, type RawLog, sectorBytes } from "./raw-log.ts";
 
 const slabBytes = 1024 * 1024;
 /** The size of the buffers that copies are allocated from. Exceeds any measured value. */

@@ -1,11 +1,11 @@
 /** Measures the export and the import of one large store. See benchmarking.md. */
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { connect, connectAdmin } from "d-engine/client";
-import { createWorkspace } from "../workspace.js";
-import { Meter } from "./meter.js";
-import { NumberedRecords } from "./numbered-records.js";
+import { freePort } from "../../tools/harness/index.ts";
+import { createWorkspace } from "../workspace.ts";
+import { Meter } from "./meter.ts";
+import { NumberedRecords } from "./numbered-records.ts";
 
 const [gigabytes = 0, valueBytes = 1_000] = process.argv.slice(2).map(Number);
 if (!(gigabytes >= 0.01 && Number.isInteger(valueBytes) && valueBytes > 0)) {

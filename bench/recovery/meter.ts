@@ -1,5 +1,5 @@
-import { NodeProcess } from "@d-engine/harness";
-import { directoryBytes, MEBIBYTE, residentMemory } from "../machine/footprint.js";
+import { NodeProcess } from "../../tools/harness/index.ts";
+import { directoryBytes, MEBIBYTE, residentMemory } from "../machine/footprint.ts";
 
 const sampleEveryMs = 100;
 const echoEveryMs = 10_000;

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { EngineClient } from "d-engine";
-import { KEY_BYTES, recordKey } from "../size/records.js";
+import { KEY_BYTES, recordKey } from "../size/records.ts";
 
 const batchKeys = 100;
 const callers = 8;

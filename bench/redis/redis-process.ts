@@ -2,9 +2,9 @@
 import { SharedEngine } from "d-engine";
 import { redisClass } from "d-engine/adapters/ioredis";
 import { channel } from "d-engine/coordination";
-import { answerRequests } from "../asked-process.js";
-import { median } from "../judge/statistics.js";
-import { peer } from "../peers/peer-packages.js";
+import { answerRequests } from "../asked-process.ts";
+import { median } from "../judge/statistics.ts";
+import { peer } from "../peers/peer-packages.ts";
 import {
   PIPELINE_SETS,
   type RedisRequest,
@@ -12,7 +12,7 @@ import {
   ROUND_MESSAGES,
   SUBSCRIBERS,
   VALUE_BYTES,
-} from "./redis-requests.js";
+} from "./redis-requests.ts";
 
 interface Pipeline {
   set(key: string, value: string): unknown;

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
-import { medianRatio, summary } from "../jobs/job-rows.js";
-import { MachineWatch } from "../machine/machine-watch.js";
-import { finishTable, parseTableOptions } from "../own-table.js";
-import { startValkey } from "../peers/valkey-server.js";
-import { times, whole } from "../report/text.js";
-import { createWorkspace } from "../workspace.js";
+import { AskedProcess } from "../asked-process.ts";
+import { medianRatio, summary } from "../jobs/job-rows.ts";
+import { MachineWatch } from "../machine/machine-watch.ts";
+import { finishTable, parseTableOptions } from "../own-table.ts";
+import { startValkey } from "../peers/valkey-server.ts";
+import { times, whole } from "../report/text.ts";
+import { createWorkspace } from "../workspace.ts";
 import {
   PIPELINE_SETS,
   type RedisRequest,
@@ -14,7 +14,7 @@ import {
   ROUND_MESSAGES,
   SUBSCRIBERS,
   VALUE_BYTES,
-} from "./redis-requests.js";
+} from "./redis-requests.ts";
 
 export const REDIS_HELP = `redis     measures channels and the ioredis adapter between two processes, next to ioredis on Valkey.
           It takes --repetitions, --seconds, --dir and --json.`;
@@ -25,7 +25,7 @@ const loads = [
   { kind: "fanOut", what: `Messages per second to ${SUBSCRIBERS} subscribers`, target: "1" },
   { kind: "pipelines", what: `Pipelines of ${PIPELINE_SETS} sets per second`, target: "0.7" },
 ] as const;
-const program = fileURLToPath(new URL("./redis-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./redis-process.ts", import.meta.url));
 
 type Application = AskedProcess<RedisRequest, number>;
 

@@ -1,5 +1,5 @@
-import type { BenchResult } from "../bench-result.js";
-import { QUEUES } from "../queues/queues.js";
+import type { BenchResult } from "../bench-result.ts";
+import { QUEUES } from "../queues/queues.ts";
 
 /** Names what the pages could show, but leave out because the results lack it. */
 export function gapsIn({ queues, steps, jobCost }: BenchResult): string[] {

@@ -1,5 +1,5 @@
-import type { Table } from "./scenario-table.js";
-import { isText } from "./text.js";
+import type { Table } from "./scenario-table.ts";
+import { isText } from "./text.ts";
 
 const columnsMax = 120;
 

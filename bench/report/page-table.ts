@@ -1,4 +1,4 @@
-import type { Table } from "./scenario-table.js";
+import type { Table } from "./scenario-table.ts";
 
 /** Reshapes a table for the docs so that each load's name appears only once. */
 export function pageTable(table: Table): Table {

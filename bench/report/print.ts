@@ -1,8 +1,8 @@
-import type { ScenarioResult } from "../bench-result.js";
-import type { Judgement } from "../judge/judge.js";
-import { scenarioTable, type Table } from "./scenario-table.js";
-import { table } from "./text.js";
-import { targetTable } from "./verdict-table.js";
+import type { ScenarioResult } from "../bench-result.ts";
+import type { Judgement } from "../judge/judge.ts";
+import { scenarioTable, type Table } from "./scenario-table.ts";
+import { table } from "./text.ts";
+import { targetTable } from "./verdict-table.ts";
 
 export function printTable({ header, rows }: Table): void {
   console.log(table(header, rows));

@@ -1,8 +1,8 @@
-import type { BenchResult, JobsResult, ScenarioResult, TableName } from "../bench-result.js";
-import { FIGURES, type FigureName, valuesOf } from "../judge/figures.js";
-import { findMeasurement, ratios } from "../judge/ratios.js";
-import { median, spread } from "../judge/statistics.js";
-import type { ScenarioName } from "../scenarios/index.js";
+import type { BenchResult, JobsResult, ScenarioResult, TableName } from "../bench-result.ts";
+import { FIGURES, type FigureName, valuesOf } from "../judge/figures.ts";
+import { findMeasurement, ratios } from "../judge/ratios.ts";
+import { median, spread } from "../judge/statistics.ts";
+import type { ScenarioName } from "../scenarios/index.ts";
 
 /** One figure of the page for users, and the table cell of the results that it comes from. */
 export interface Reading {

@@ -1,6 +1,6 @@
-import { GENERATED, markdownTable, paragraph } from "./markdown.js";
-import { figure, lastRow, type Question } from "./questions/question.js";
-import { ratioCell } from "./user-page.js";
+import { GENERATED, markdownTable, paragraph } from "./markdown.ts";
+import { figure, lastRow, type Question } from "./questions/question.ts";
+import { ratioCell } from "./user-page.ts";
 
 /**
  * Each row of the README's table: its title, its question and ratio on the page for users, and its tests

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { type BenchResult, benchResult, type ScenarioResult } from "../bench-result.js";
-import type { Measurement } from "../judge/figures.js";
-import { markdownTable } from "./markdown.js";
-import { pageTable } from "./page-table.js";
-import { resultsPage } from "./results-page.js";
-import { updatedBy } from "./runs.js";
-import { scenarioTable } from "./scenario-table.js";
-import { millis, rate, table } from "./text.js";
+import { type BenchResult, benchResult, type ScenarioResult } from "../bench-result.ts";
+import type { Measurement } from "../judge/figures.ts";
+import { markdownTable } from "./markdown.ts";
+import { pageTable } from "./page-table.ts";
+import { resultsPage } from "./results-page.ts";
+import { updatedBy } from "./runs.ts";
+import { scenarioTable } from "./scenario-table.ts";
+import { millis, rate, table } from "./text.ts";
 
 const what = "put, 10 callers";
 const measurements: readonly Measurement[] = [

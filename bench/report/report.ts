@@ -1,13 +1,13 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { type BenchResult, readBenchResult, writeBenchResult } from "../bench-result.js";
-import { drawBarChart } from "./bar-chart.js";
-import { gapsIn } from "./gaps.js";
-import { withSpeedSection } from "./readme-section.js";
-import { resultsPage } from "./results-page.js";
-import { updatedBy } from "./runs.js";
-import { questionsOf, readingsOf, userPage } from "./user-page.js";
+import { type BenchResult, readBenchResult, writeBenchResult } from "../bench-result.ts";
+import { drawBarChart } from "./bar-chart.ts";
+import { gapsIn } from "./gaps.ts";
+import { withSpeedSection } from "./readme-section.ts";
+import { resultsPage } from "./results-page.ts";
+import { updatedBy } from "./runs.ts";
+import { questionsOf, readingsOf, userPage } from "./user-page.ts";
 
 const chartFolder = "docs/benchmarks";
 

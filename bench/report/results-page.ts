@@ -3,15 +3,15 @@ import {
   type JobsResult,
   type ScenarioResult,
   TABLE_NAMES,
-} from "../bench-result.js";
-import { judge } from "../judge/judge.js";
-import { losses, queueLosses } from "../judge/losses.js";
-import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
-import { pageTable } from "./page-table.js";
-import { CELL_FIGURE, NOT_MEASURED, type Reading } from "./readings.js";
-import { describeRun, quickWarning } from "./runs.js";
-import { scenarioTable, type Table } from "./scenario-table.js";
-import { targetTable } from "./verdict-table.js";
+} from "../bench-result.ts";
+import { judge } from "../judge/judge.ts";
+import { losses, queueLosses } from "../judge/losses.ts";
+import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.ts";
+import { pageTable } from "./page-table.ts";
+import { CELL_FIGURE, NOT_MEASURED, type Reading } from "./readings.ts";
+import { describeRun, quickWarning } from "./runs.ts";
+import { scenarioTable, type Table } from "./scenario-table.ts";
+import { targetTable } from "./verdict-table.ts";
 
 type Section = ScenarioResult | JobsResult;
 

@@ -4,7 +4,7 @@ import {
   type Run,
   type ScenarioResult,
   TABLE_NAMES,
-} from "../bench-result.js";
+} from "../bench-result.ts";
 
 /** Replaces the sections that a later run has measured again, and records that run in each. */
 export function updatedBy(earlier: BenchResult, later: BenchResult): BenchResult {

@@ -1,4 +1,4 @@
-import type { ScenarioResult } from "../bench-result.js";
+import type { ScenarioResult } from "../bench-result.ts";
 import {
   FIGURES,
   type FigureName,
@@ -6,10 +6,10 @@ import {
   mainFigure,
   TABLE_FIGURES,
   valuesOf,
-} from "../judge/figures.js";
-import { type Estimate, estimate, findMeasurement, ratios } from "../judge/ratios.js";
-import { median, spread } from "../judge/statistics.js";
-import { percent, times } from "./text.js";
+} from "../judge/figures.ts";
+import { type Estimate, estimate, findMeasurement, ratios } from "../judge/ratios.ts";
+import { median, spread } from "../judge/statistics.ts";
+import { percent, times } from "./text.ts";
 
 export interface Table {
   readonly header: readonly string[];

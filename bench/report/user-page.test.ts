@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { type BenchResult, readBenchResult } from "../bench-result.js";
-import { newestRelease } from "../regress.js";
-import { drawBarChart } from "./bar-chart.js";
-import { gapsIn } from "./gaps.js";
-import { readCell } from "./readings.js";
-import { withSpeedSection } from "./readme-section.js";
-import { reportFiles } from "./report.js";
-import { updatedBy } from "./runs.js";
-import { questionsOf } from "./user-page.js";
+import { type BenchResult, readBenchResult } from "../bench-result.ts";
+import { newestRelease } from "../regress.ts";
+import { drawBarChart } from "./bar-chart.ts";
+import { gapsIn } from "./gaps.ts";
+import { readCell } from "./readings.ts";
+import { withSpeedSection } from "./readme-section.ts";
+import { reportFiles } from "./report.ts";
+import { updatedBy } from "./runs.ts";
+import { questionsOf } from "./user-page.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const recorded = readBenchResult(newestRelease(join(root, "bench", "results"))!);

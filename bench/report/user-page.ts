@@ -1,18 +1,18 @@
-import type { BenchResult } from "../bench-result.js";
-import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.js";
-import { coldStart } from "./questions/cold-start.js";
-import { besideEtcd } from "./questions/etcd.js";
-import { onThreeMachines } from "./questions/machines.js";
-import { besideStores } from "./questions/one-machine.js";
-import { figure, isLoss, type Question, type Row, ratioText } from "./questions/question.js";
-import { besideQueues, lateStarts } from "./questions/queues.js";
-import { messagesBesideRedis } from "./questions/redis.js";
-import { asDataGrows } from "./questions/size.js";
-import { besideWorkflows } from "./questions/steps.js";
-import type { Reading } from "./readings.js";
-import { describeRun, quickWarning } from "./runs.js";
-import type { Table } from "./scenario-table.js";
-import { percent } from "./text.js";
+import type { BenchResult } from "../bench-result.ts";
+import { bullets, GENERATED, markdownTable, paragraph } from "./markdown.ts";
+import { coldStart } from "./questions/cold-start.ts";
+import { besideEtcd } from "./questions/etcd.ts";
+import { onThreeMachines } from "./questions/machines.ts";
+import { besideStores } from "./questions/one-machine.ts";
+import { figure, isLoss, type Question, type Row, ratioText } from "./questions/question.ts";
+import { besideQueues, lateStarts } from "./questions/queues.ts";
+import { messagesBesideRedis } from "./questions/redis.ts";
+import { asDataGrows } from "./questions/size.ts";
+import { besideWorkflows } from "./questions/steps.ts";
+import type { Reading } from "./readings.ts";
+import { describeRun, quickWarning } from "./runs.ts";
+import type { Table } from "./scenario-table.ts";
+import { percent } from "./text.ts";
 
 const introduction = [
   "This page compares d-engine with the stores that you might use instead.",

@@ -1,9 +1,9 @@
-import { FIGURES } from "../judge/figures.js";
-import type { Judgement } from "../judge/judge.js";
-import type { Change } from "../judge/regress.js";
-import type { Target } from "../judge/targets.js";
-import { type Table, withInterval } from "./scenario-table.js";
-import { times } from "./text.js";
+import { FIGURES } from "../judge/figures.ts";
+import type { Judgement } from "../judge/judge.ts";
+import type { Change } from "../judge/regress.ts";
+import type { Target } from "../judge/targets.ts";
+import { type Table, withInterval } from "./scenario-table.ts";
+import { times } from "./text.ts";
 
 /** Tabulates the targets with their measured values. */
 export function targetTable(judgements: readonly Judgement[]): Table {

@@ -1,5 +1,5 @@
-import type { ScaleRow } from "./scale-rows.js";
-import type { Cost } from "./scale-store.js";
+import type { ScaleRow } from "./scale-rows.ts";
+import type { Cost } from "./scale-store.ts";
 
 /** The cost of one kind of call at each store size, smallest first. */
 export interface RowCosts extends Pick<ScaleRow, "name" | "grows" | "isTimed"> {

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
-import { connect, type EngineClient, type Watch } from "@d-engine/client";
-import { freeAddresses } from "@d-engine/harness";
-import { EmbeddedEngine } from "@d-engine/harness/workspace";
+import { connect, type EngineClient, type Watch } from "../../src/client/index.ts";
+import { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { freeAddresses } from "../../tools/harness/index.ts";
 
 /** An action to perform over the network on the node at `address`. */
 export type RemoteRequest =

@@ -1,6 +1,6 @@
 /** The child process that calls the measured store over the network. */
-import { answerRequests } from "../asked-process.js";
-import { RemoteCallers, type RemoteRequest } from "./remote-callers.js";
+import { answerRequests } from "../asked-process.ts";
+import { RemoteCallers, type RemoteRequest } from "./remote-callers.ts";
 
 const callers = new RemoteCallers();
 

@@ -1,8 +1,8 @@
 /** Requests to the child process that runs one measured store. */
 import { fileURLToPath } from "node:url";
-import { AskedProcess, answerRequests } from "../asked-process.js";
-import { SCALE_ROWS, type ScaleRow } from "./scale-rows.js";
-import { type Cost, costOf, ScaleStore } from "./scale-store.js";
+import { AskedProcess, answerRequests } from "../asked-process.ts";
+import { SCALE_ROWS, type ScaleRow } from "./scale-rows.ts";
+import { type Cost, costOf, ScaleStore } from "./scale-store.ts";
 
 export type ScaleRequest =
   | { readonly kind: "open"; readonly dataDir: string; readonly keys: number }
@@ -13,7 +13,7 @@ let store: ScaleStore | undefined;
 
 answerRequests<ScaleRequest, Cost | undefined>(async (request) => {
   if (request.kind === "open") {
-    const program = fileURLToPath(new URL("./remote-process.js", import.meta.url));
+    const program = fileURLToPath(new URL("./remote-process.ts", import.meta.url));
     const remote = new AskedProcess("the remote callers", program, process.execArgv);
     store = await ScaleStore.open(request.dataDir, request.keys, remote);
     // Take the snapshot that is now due, or the first rows would be charged for it.

@@ -1,5 +1,5 @@
-import { withLock } from "@d-engine/coordination";
-import { type ScaleStore, WATCHES_MAX } from "./scale-store.js";
+import { withLock } from "../../src/coordination/index.ts";
+import { type ScaleStore, WATCHES_MAX } from "./scale-store.ts";
 
 /** A kind of call whose cost must depend on its result or effect, not on the store's size. */
 export interface ScaleRow {

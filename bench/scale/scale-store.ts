@@ -1,8 +1,8 @@
-import { workDone, workSince } from "@d-engine/core";
-import { freeAddresses } from "@d-engine/harness";
-import { EmbeddedEngine } from "@d-engine/harness/workspace";
 import type { EngineClient } from "d-engine";
-import type { Remote, RemoteRequest } from "./remote-callers.js";
+import { workDone, workSince } from "../../src/base/work.ts";
+import { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import type { Remote, RemoteRequest } from "./remote-callers.ts";
 
 /** The watch limit of the measured node. */
 export const WATCHES_MAX = 40;

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { GROWTH_MAX, growthOf } from "./growth-of.js";
-import { RemoteCallers } from "./remote-callers.js";
-import { SCALE_ROWS } from "./scale-rows.js";
-import { costOf, ScaleStore } from "./scale-store.js";
+import { GROWTH_MAX, growthOf } from "./growth-of.ts";
+import { RemoteCallers } from "./remote-callers.ts";
+import { SCALE_ROWS } from "./scale-rows.ts";
+import { costOf, ScaleStore } from "./scale-store.ts";
 
 const sizes = [2_000, 20_000];
 /** Background work can add steps, and concurrent callers can save some, so the median counts. */

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { AskedProcess } from "../asked-process.js";
-import { median } from "../judge/statistics.js";
-import { printTable } from "../report/print.js";
-import { createWorkspace } from "../workspace.js";
-import { growthOf, type RowGrowth } from "./growth-of.js";
-import type { ScaleRequest } from "./scale-process.js";
-import { SCALE_ROWS } from "./scale-rows.js";
-import type { Cost } from "./scale-store.js";
+import { AskedProcess } from "../asked-process.ts";
+import { median } from "../judge/statistics.ts";
+import { printTable } from "../report/print.ts";
+import { createWorkspace } from "../workspace.ts";
+import { growthOf, type RowGrowth } from "./growth-of.ts";
+import type { ScaleRequest } from "./scale-process.ts";
+import { SCALE_ROWS } from "./scale-rows.ts";
+import type { Cost } from "./scale-store.ts";
 
 type StoreProcess = AskedProcess<ScaleRequest, Cost | undefined>;
 
@@ -47,7 +47,7 @@ export async function scale(args: readonly string[]): Promise<number> {
 }
 
 function startStore(keys: number): StoreProcess {
-  const program = fileURLToPath(new URL("./scale-process.js", import.meta.url));
+  const program = fileURLToPath(new URL("./scale-process.ts", import.meta.url));
   const flags = ["--max-old-space-size=8192", "--expose-gc"];
   return new AskedProcess(`the store of ${keys} keys`, program, flags);
 }

@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { freePort, minioVariables, type Program, startMinio } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { type BackupAnswer, type BackupProcess, backupProcess } from "../backup/backup-requests.js";
-import type { Figures, Measurement } from "../judge/figures.js";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+import { freePort, minioVariables, type Program, startMinio } from "../../tools/harness/index.ts";
+import { type BackupAnswer, type BackupProcess, backupProcess } from "../backup/backup-requests.ts";
+import type { Figures, Measurement } from "../judge/figures.ts";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 const [WITHOUT, WITH] = ["without backups", "continuous backup"];
 const FULL = "a full backup";

@@ -1,15 +1,15 @@
-import { type ComparisonOptions, compareLoads, systemOptions } from "../compare.js";
-import type { Load } from "../load/load.js";
+import { type ComparisonOptions, compareLoads, systemOptions } from "../compare.ts";
+import type { Load } from "../load/load.ts";
 import {
   type EngineSubject,
   EngineSystem,
   isGoSubject,
   isRemoteSubject,
-} from "../systems/engine-system.js";
-import { findEtcdLoad } from "../systems/etcd-load.js";
-import { Others } from "../systems/others.js";
-import type { SubjectName } from "../systems/system.js";
-import type { Measured, Scenario, ScenarioContext } from "./scenario.js";
+} from "../systems/engine-system.ts";
+import { findEtcdLoad } from "../systems/etcd-load.ts";
+import { Others } from "../systems/others.ts";
+import type { SubjectName } from "../systems/system.ts";
+import type { Measured, Scenario, ScenarioContext } from "./scenario.ts";
 
 const beside = "etcd, through its own client";
 const references: readonly SubjectName[] = ["etcd, own client"];

@@ -1,9 +1,9 @@
-import { compareLoads, systemOptions } from "../compare.js";
-import type { Load } from "../load/load.js";
-import { type EngineSubject, EngineSystem } from "../systems/engine-system.js";
-import { LIMITS, Others } from "../systems/others.js";
-import { startRawLimit } from "../systems/raw-system.js";
-import type { Measured, Scenario, ScenarioContext } from "./scenario.js";
+import { compareLoads, systemOptions } from "../compare.ts";
+import type { Load } from "../load/load.ts";
+import { type EngineSubject, EngineSystem } from "../systems/engine-system.ts";
+import { LIMITS, Others } from "../systems/others.ts";
+import { startRawLimit } from "../systems/raw-system.ts";
+import type { Measured, Scenario, ScenarioContext } from "./scenario.ts";
 
 const beside = "the raw limit, and a three-node etcd cluster";
 

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 // Relative to `bench/dist/scenarios`.
 const program = fileURLToPath(

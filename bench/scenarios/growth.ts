@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { type NodeProcess, withNode } from "../coordination/node-requests.js";
-import type { Figures } from "../judge/figures.js";
-import { describeLoad } from "../load/load.js";
-import { figuresOf } from "../load/put-load.js";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+import { type NodeProcess, withNode } from "../coordination/node-requests.ts";
+import type { Figures } from "../judge/figures.ts";
+import { describeLoad } from "../load/load.ts";
+import { figuresOf } from "../load/put-load.ts";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 const callers = 100;
 

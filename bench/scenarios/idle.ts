@@ -1,13 +1,13 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { freeAddresses } from "@d-engine/harness";
-import { type IdleProcess, idleProcess } from "../idle/idle-requests.js";
-import type { Figures } from "../judge/figures.js";
-import { cpuMicros } from "../machine/cpu-time.js";
-import { type CountedProcess, countsPer, kernelCounts } from "../machine/kernel-counts.js";
-import { EtcdNodes, etcdVersion } from "../systems/etcd-nodes.js";
-import type { Scenario } from "./scenario.js";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import { type IdleProcess, idleProcess } from "../idle/idle-requests.ts";
+import type { Figures } from "../judge/figures.ts";
+import { cpuMicros } from "../machine/cpu-time.ts";
+import { type CountedProcess, countsPer, kernelCounts } from "../machine/kernel-counts.ts";
+import { EtcdNodes, etcdVersion } from "../systems/etcd-nodes.ts";
+import type { Scenario } from "./scenario.ts";
 
 const TIMER = "a timer of 100 ms";
 const ETCD = "etcd, one node";

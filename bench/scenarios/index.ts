@@ -1,18 +1,18 @@
-import { sizeCached } from "../size/size-cached.js";
-import { sizeDelete, sizeIdle, sizeRandom, sizeWrites } from "../size/size-loads.js";
-import { sizeStart } from "../size/size-start.js";
-import { backupHour, backupRates, backupRestore } from "./backup.js";
-import { callers, etcdClient, etcdClientAlone, events } from "./callers.js";
-import { client, cluster, reads } from "./cluster.js";
-import { failover } from "./failover.js";
-import { growth } from "./growth.js";
-import { idle } from "./idle.js";
-import { oneMachine } from "./one-machine.js";
-import type { Scenario } from "./scenario.js";
-import { shared } from "./shared.js";
-import { singleNode } from "./single-node.js";
-import { snapshot } from "./snapshot.js";
-import { watch } from "./watch.js";
+import { sizeCached } from "../size/size-cached.ts";
+import { sizeDelete, sizeIdle, sizeRandom, sizeWrites } from "../size/size-loads.ts";
+import { sizeStart } from "../size/size-start.ts";
+import { backupHour, backupRates, backupRestore } from "./backup.ts";
+import { callers, etcdClient, etcdClientAlone, events } from "./callers.ts";
+import { client, cluster, reads } from "./cluster.ts";
+import { failover } from "./failover.ts";
+import { growth } from "./growth.ts";
+import { idle } from "./idle.ts";
+import { oneMachine } from "./one-machine.ts";
+import type { Scenario } from "./scenario.ts";
+import { shared } from "./shared.ts";
+import { singleNode } from "./single-node.ts";
+import { snapshot } from "./snapshot.ts";
+import { watch } from "./watch.ts";
 
 /** All scenarios, in the order they run. */
 export const SCENARIOS = {

@@ -1,15 +1,15 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import type { Figures, Measurement } from "../judge/figures.js";
-import { cpuMicros } from "../machine/cpu-time.js";
+import type { Figures, Measurement } from "../judge/figures.ts";
+import { cpuMicros } from "../machine/cpu-time.ts";
 import {
   type PeerLoad,
   type PeerProcess,
   type PeerTarget,
   startPeerProcess,
-} from "../peers/peer-requests.js";
-import { startValkey } from "../peers/valkey-server.js";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+} from "../peers/peer-requests.ts";
+import { startValkey } from "../peers/valkey-server.ts";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 const many = 50;
 const keys = 1_000;

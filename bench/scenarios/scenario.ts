@@ -1,4 +1,4 @@
-import type { Measurement } from "../judge/figures.js";
+import type { Measurement } from "../judge/figures.ts";
 
 /** A scenario's inputs. Scenario-specific sizes are in `scale`. */
 export interface ScenarioContext {

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { freeAddresses } from "@d-engine/harness";
-import type { Measurement } from "../judge/figures.js";
-import { type SharedProcess, sharedProcess } from "../shared/shared-requests.js";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import type { Measurement } from "../judge/figures.ts";
+import { type SharedProcess, sharedProcess } from "../shared/shared-requests.ts";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 const NETWORK = "over loopback TCP";
 const keys = 10_000;

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import type { Figures, Measurement } from "../judge/figures.js";
-import { describeLoad } from "../load/load.js";
-import { figuresOf } from "../load/put-load.js";
-import { type FreezeSample, withProcess } from "../snapshot/node-requests.js";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+import type { Figures, Measurement } from "../judge/figures.ts";
+import { describeLoad } from "../load/load.ts";
+import { figuresOf } from "../load/put-load.ts";
+import { type FreezeSample, withProcess } from "../snapshot/node-requests.ts";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 const callers = 100;
 const quietMs = 2_000;

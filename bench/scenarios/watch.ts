@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { type FanOut, type NodeProcess, withNode } from "../coordination/node-requests.js";
-import type { Figures, Measurement } from "../judge/figures.js";
-import { median } from "../judge/statistics.js";
-import { describeLoad } from "../load/load.js";
-import { figuresOf } from "../load/put-load.js";
-import type { Scenario, ScenarioContext } from "./scenario.js";
+import { type FanOut, type NodeProcess, withNode } from "../coordination/node-requests.ts";
+import type { Figures, Measurement } from "../judge/figures.ts";
+import { median } from "../judge/statistics.ts";
+import { describeLoad } from "../load/load.ts";
+import { figuresOf } from "../load/put-load.ts";
+import type { Scenario, ScenarioContext } from "./scenario.ts";
 
 const callers = 100;
 

@@ -3,9 +3,9 @@
 import { SharedEngine } from "d-engine";
 import { connect, type EngineClient } from "d-engine/client";
 import { runAsLeader } from "d-engine/coordination";
-import { answerRequests } from "../asked-process.js";
-import { median } from "../judge/statistics.js";
-import type { SharedAnswer, SharedRequest } from "./shared-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import { median } from "../judge/statistics.ts";
+import type { SharedAnswer, SharedRequest } from "./shared-requests.ts";
 
 const fillConcurrency = 200;
 /** Long enough that waiting for the lease to expire would stand out in the results. */

@@ -1,5 +1,5 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
+import { AskedProcess } from "../asked-process.ts";
 
 export type SharedRequest =
   /** Opens the shared directory. With `listen`, also serves remote clients. */
@@ -25,6 +25,6 @@ export interface SharedAnswer {
 export type SharedProcess = AskedProcess<SharedRequest, SharedAnswer>;
 
 export function sharedProcess(name: string): SharedProcess {
-  const program = fileURLToPath(new URL("./shared-process.js", import.meta.url));
+  const program = fileURLToPath(new URL("./shared-process.ts", import.meta.url));
   return new AskedProcess(name, program);
 }

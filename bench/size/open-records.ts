@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { setImmediate as yieldOnce } from "node:timers/promises";
 import type { TxnStep } from "d-engine";
-import { loadBuild } from "../peers/load-build.js";
-import { openDatabase } from "../peers/open-store.js";
+import { loadBuild } from "../peers/load-build.ts";
+import { openDatabase } from "../peers/open-store.ts";
 
 export type RecordTarget =
   | { readonly kind: "d-engine"; readonly folder: string; readonly checkout: string | undefined }

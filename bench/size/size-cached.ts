@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import type { Measurement } from "../judge/figures.js";
-import { type PeerProcess, startPeerProcess } from "../peers/peer-requests.js";
-import { measureInTurns, type PeerSubject } from "../scenarios/one-machine.js";
-import type { Scenario } from "../scenarios/scenario.js";
+import type { Measurement } from "../judge/figures.ts";
+import { type PeerProcess, startPeerProcess } from "../peers/peer-requests.ts";
+import { measureInTurns, type PeerSubject } from "../scenarios/one-machine.ts";
+import type { Scenario } from "../scenarios/scenario.ts";
 
 const callers = 50;
 /** With these values, 100,000 keys take less than half of the default cache. */

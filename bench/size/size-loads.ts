@@ -1,10 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { Figures, Measurement } from "../judge/figures.js";
-import { cpuMicros } from "../machine/cpu-time.js";
-import { directoryBytes, MEBIBYTE, residentMemory, writtenBytes } from "../machine/footprint.js";
-import { measureIdle } from "../scenarios/idle.js";
-import type { Scenario, ScenarioContext } from "../scenarios/scenario.js";
-import { BATCH, CALLERS, KEPT_EVERY, KEY_BYTES } from "./records.js";
+import type { Figures, Measurement } from "../judge/figures.ts";
+import { cpuMicros } from "../machine/cpu-time.ts";
+import { directoryBytes, MEBIBYTE, residentMemory, writtenBytes } from "../machine/footprint.ts";
+import { measureIdle } from "../scenarios/idle.ts";
+import type { Scenario, ScenarioContext } from "../scenarios/scenario.ts";
+import { BATCH, CALLERS, KEPT_EVERY, KEY_BYTES } from "./records.ts";
 import {
   PEERS,
   peerNotes,
@@ -12,7 +12,7 @@ import {
   type StoreCaller,
   storeNames,
   withStores,
-} from "./sized-store.js";
+} from "./sized-store.ts";
 
 const recordBytes = 1_000;
 /** In measurement periods. */

@@ -1,12 +1,12 @@
 /** Generates load on one store. SQLite and the host of a `SharedEngine` run in this same process. */
 import { setTimeout as delay } from "node:timers/promises";
-import { answerRequests } from "../asked-process.js";
-import { runClosedLoop } from "../load/closed-loop.js";
-import { Latencies } from "../load/latencies.js";
-import { mustExist } from "../load/load.js";
-import { StallMeter } from "../load/stall-meter.js";
-import { openRecords, type Records, type RecordTarget } from "./open-records.js";
-import { BATCH, CALLERS, KEPT_EVERY, recordKey } from "./records.js";
+import { answerRequests } from "../asked-process.ts";
+import { runClosedLoop } from "../load/closed-loop.ts";
+import { Latencies } from "../load/latencies.ts";
+import { mustExist } from "../load/load.ts";
+import { StallMeter } from "../load/stall-meter.ts";
+import { openRecords, type Records, type RecordTarget } from "./open-records.ts";
+import { BATCH, CALLERS, KEPT_EVERY, recordKey } from "./records.ts";
 
 let records: Records;
 let meter: StallMeter;

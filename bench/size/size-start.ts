@@ -1,10 +1,10 @@
-import { counted } from "../jobs/job-rows.js";
-import { type Figures, type Measurement, valuesOf } from "../judge/figures.js";
-import { median } from "../judge/statistics.js";
-import { residentMemory } from "../machine/footprint.js";
-import type { Scenario, ScenarioContext } from "../scenarios/scenario.js";
-import { BATCH } from "./records.js";
-import { peerNotes, SizedStore, storeNames } from "./sized-store.js";
+import { counted } from "../jobs/job-rows.ts";
+import { type Figures, type Measurement, valuesOf } from "../judge/figures.ts";
+import { median } from "../judge/statistics.ts";
+import { residentMemory } from "../machine/footprint.ts";
+import type { Scenario, ScenarioContext } from "../scenarios/scenario.ts";
+import { BATCH } from "./records.ts";
+import { peerNotes, SizedStore, storeNames } from "./sized-store.ts";
 
 const TIMES = ["startMs", "crashStartMs", "takeoverMs", "busyTakeoverMs"] as const;
 /** Each repetition starts or takes over a store four times. */

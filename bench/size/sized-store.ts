@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
-import type { Figures } from "../judge/figures.js";
-import type { ScenarioContext } from "../scenarios/scenario.js";
-import { EtcdNodes, etcdVersion } from "../systems/etcd-nodes.js";
-import type { RecordTarget } from "./open-records.js";
-import type { SizeCalls, SizeRequest } from "./size-process.js";
+import { AskedProcess } from "../asked-process.ts";
+import type { Figures } from "../judge/figures.ts";
+import type { ScenarioContext } from "../scenarios/scenario.ts";
+import { EtcdNodes, etcdVersion } from "../systems/etcd-nodes.ts";
+import type { RecordTarget } from "./open-records.ts";
+import type { SizeCalls, SizeRequest } from "./size-process.ts";
 
 /** `host` is this checkout, and `baseline` is the one given with `--baseline`. */
 export type StoreName = "host" | "baseline" | "etcd" | "SQLite";
@@ -15,7 +15,7 @@ export const PEERS: readonly StoreName[] = ["etcd", "SQLite"];
 
 /** etcd refuses writes beyond 2 GiB by default. */
 const etcdFlags = ["--quota-backend-bytes", String(2 ** 40)];
-const program = fileURLToPath(new URL("./size-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./size-process.ts", import.meta.url));
 
 /** Returns the peers requested with `--compare`, and then our store. */
 export function storeNames({ compare }: ScenarioContext): StoreName[] {

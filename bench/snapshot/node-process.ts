@@ -1,10 +1,10 @@
 /** The child process that runs a node for the snapshot benchmarks. */
 import { setTimeout as pause } from "node:timers/promises";
 import { EmbeddedEngine } from "d-engine";
-import { answerRequests } from "../asked-process.js";
-import { nthKey, ScratchKeys } from "../load/keys.js";
-import { PutLoad } from "../load/put-load.js";
-import type { FreezeOptions, FreezeSample, NodeAnswer, NodeRequest } from "./node-requests.js";
+import { answerRequests } from "../asked-process.ts";
+import { nthKey, ScratchKeys } from "../load/keys.ts";
+import { PutLoad } from "../load/put-load.ts";
+import type { FreezeOptions, FreezeSample, NodeAnswer, NodeRequest } from "./node-requests.ts";
 
 const readyTimeoutMs = 120_000;
 /** Generous, so that calls do not time out on a busy machine. */

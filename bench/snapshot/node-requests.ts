@@ -1,6 +1,6 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess } from "../asked-process.js";
-import type { LoadWindow } from "../load/put-load.js";
+import { AskedProcess } from "../asked-process.ts";
+import type { LoadWindow } from "../load/put-load.ts";
 
 /** Requests to the node's process. Each gets one `NodeAnswer`. */
 export type NodeRequest =
@@ -32,7 +32,7 @@ export interface NodeAnswer {
 export type NodeProcess = AskedProcess<NodeRequest, NodeAnswer>;
 
 function nodeProcess(name: string): NodeProcess {
-  const program = fileURLToPath(new URL("./node-process.js", import.meta.url));
+  const program = fileURLToPath(new URL("./node-process.ts", import.meta.url));
   return new AskedProcess(name, program);
 }
 

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { connectOpenWorkflow, type OpenWorkflowStore } from "../peers/openworkflow.js";
-import { SLOTS, STEPS_PER_JOB, type StepRunner } from "./step-requests.js";
+import { connectOpenWorkflow, type OpenWorkflowStore } from "../peers/openworkflow.ts";
+import { SLOTS, STEPS_PER_JOB, type StepRunner } from "./step-requests.ts";
 
 /** A run that fails never reaches its last step. After this time, its status is reported. */
 const runMsMax = 60_000;

@@ -2,9 +2,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type EngineClient, SharedEngine } from "d-engine";
 import { queue } from "d-engine/jobs";
-import { answerRequests } from "../asked-process.js";
-import { peer } from "../peers/peer-packages.js";
-import { openWorkflowSteps } from "./open-workflow-steps.js";
+import { answerRequests } from "../asked-process.ts";
+import { peer } from "../peers/peer-packages.ts";
+import { openWorkflowSteps } from "./open-workflow-steps.ts";
 import {
   RESULT_BYTES,
   SLOTS,
@@ -12,7 +12,7 @@ import {
   type StepRequest,
   type StepRunner,
   type StepTarget,
-} from "./step-requests.js";
+} from "./step-requests.ts";
 
 interface Dbos {
   setConfig(config: object): void;

@@ -1,4 +1,4 @@
-import type { OpenWorkflowStore } from "../peers/openworkflow.js";
+import type { OpenWorkflowStore } from "../peers/openworkflow.ts";
 
 export const SLOTS = 64;
 export const STEPS_PER_JOB = 10;

@@ -3,17 +3,17 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { AskedProcess } from "../asked-process.js";
-import { counted, medianRatio, summary } from "../jobs/job-rows.js";
-import { cpuMicros } from "../machine/cpu-time.js";
-import { MachineWatch } from "../machine/machine-watch.js";
-import { finishTable, openSavedRun } from "../own-table.js";
-import { peerVersion } from "../peers/peer-packages.js";
-import { startPostgres } from "../peers/postgres-server.js";
-import { times, whole } from "../report/text.js";
-import { positive } from "../settings.js";
-import { createWorkspace } from "../workspace.js";
-import { RESULT_BYTES, STEPS_PER_JOB, type StepRequest, type StepTarget } from "./step-requests.js";
+import { AskedProcess } from "../asked-process.ts";
+import { counted, medianRatio, summary } from "../jobs/job-rows.ts";
+import { cpuMicros } from "../machine/cpu-time.ts";
+import { MachineWatch } from "../machine/machine-watch.ts";
+import { finishTable, openSavedRun } from "../own-table.ts";
+import { peerVersion } from "../peers/peer-packages.ts";
+import { startPostgres } from "../peers/postgres-server.ts";
+import { times, whole } from "../report/text.ts";
+import { positive } from "../settings.ts";
+import { createWorkspace } from "../workspace.ts";
+import { RESULT_BYTES, STEPS_PER_JOB, type StepRequest, type StepTarget } from "./step-requests.ts";
 
 export const STEPS_HELP = `steps     measures jobs with steps next to DBOS and OpenWorkflow, and what sleeping jobs cost. It needs
           Postgres and npm install --prefix bench/peers. It takes --repetitions, --seconds, --dir, --json, and:
@@ -23,7 +23,7 @@ const callerCounts = [1, 8, 64];
 /** In measurement periods. */
 const periods = { warmUp: 4, settle: 20, rest: 30 };
 
-const program = fileURLToPath(new URL("./step-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./step-process.ts", import.meta.url));
 
 type StepProcess = AskedProcess<StepRequest, number | undefined>;
 type Settings = ReturnType<typeof parseSteps>;

@@ -1,17 +1,17 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { freeAddresses } from "@d-engine/harness";
-import type { Load } from "../load/load.js";
-import type { CountedProcess } from "../machine/kernel-counts.js";
-import { GoCallers } from "./go-callers.js";
-import type { Target } from "./load-requests.js";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import type { Load } from "../load/load.ts";
+import type { CountedProcess } from "../machine/kernel-counts.ts";
+import { GoCallers } from "./go-callers.ts";
+import type { Target } from "./load-requests.ts";
 import {
   endLoadProcess,
   type LoadProcess,
   loadOf,
   startLoadProcess,
-} from "./start-load-process.js";
-import type { Subject, SubjectName, System, SystemOptions } from "./system.js";
+} from "./start-load-process.ts";
+import type { Subject, SubjectName, System, SystemOptions } from "./system.ts";
 
 const leaderTimeoutMs = 60_000;
 const leaderPollMs = 20;

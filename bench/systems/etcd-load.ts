@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
-import type { Load, LoadFigures } from "../load/load.js";
-import type { SystemOptions } from "./system.js";
+import type { Load, LoadFigures } from "../load/load.ts";
+import type { SystemOptions } from "./system.ts";
 
 /** Debian's directory for Go package sources. The build downloads nothing. */
 const systemGoPath = "/usr/share/gocode";

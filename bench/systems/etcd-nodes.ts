@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freeAddresses, Program } from "@d-engine/harness";
 import { Etcd3 } from "etcd3";
-import type { SystemOptions } from "./system.js";
+import { freeAddresses, Program } from "../../tools/harness/index.ts";
+import type { SystemOptions } from "./system.ts";
 
 /** etcd reads all keys when it starts. */
 const readyTimeoutMs = 180_000;

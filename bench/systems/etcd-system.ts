@@ -1,14 +1,14 @@
-import type { Load } from "../load/load.js";
-import type { CountedProcess } from "../machine/kernel-counts.js";
-import { EtcdLoad, findEtcdLoad } from "./etcd-load.js";
-import { EtcdNodes } from "./etcd-nodes.js";
+import type { Load } from "../load/load.ts";
+import type { CountedProcess } from "../machine/kernel-counts.ts";
+import { EtcdLoad, findEtcdLoad } from "./etcd-load.ts";
+import { EtcdNodes } from "./etcd-nodes.ts";
 import {
   endLoadProcess,
   type LoadProcess,
   loadOf,
   startLoadProcess,
-} from "./start-load-process.js";
-import type { Subject, System, SystemOptions } from "./system.js";
+} from "./start-load-process.ts";
+import type { Subject, System, SystemOptions } from "./system.ts";
 
 /** etcd has no lease reads: its leader confirms every linearizable read with a quorum. */
 const operations: readonly Load["operation"][] = ["put", "linearizable", "eventual"];

@@ -1,6 +1,6 @@
-import type { Load, LoadFigures } from "../load/load.js";
-import { EtcdLoad } from "./etcd-load.js";
-import type { SystemOptions } from "./system.js";
+import type { Load, LoadFigures } from "../load/load.ts";
+import { EtcdLoad } from "./etcd-load.ts";
+import type { SystemOptions } from "./system.ts";
 
 /**
  * Callers in Go, using plain gRPC or etcd's client. They connect to one member, and are restarted

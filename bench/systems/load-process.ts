@@ -1,14 +1,14 @@
 /** Generates load on one target. An embedded target runs in this same process. */
-import { answerRequests } from "../asked-process.js";
-import { runClosedLoop } from "../load/closed-loop.js";
-import { runEvents } from "../load/event-load.js";
-import { fillKeys, prepareKeys } from "../load/keys.js";
-import { Latencies } from "../load/latencies.js";
-import { type Load, type LoadFigures, mustExist } from "../load/load.js";
-import { runLocalReads } from "../load/local-reads.js";
-import { runOpenLoop } from "../load/open-loop.js";
-import type { LoadAnswer, LoadRequest } from "./load-requests.js";
-import { type Opened, openTarget } from "./open-target.js";
+import { answerRequests } from "../asked-process.ts";
+import { runClosedLoop } from "../load/closed-loop.ts";
+import { runEvents } from "../load/event-load.ts";
+import { fillKeys, prepareKeys } from "../load/keys.ts";
+import { Latencies } from "../load/latencies.ts";
+import { type Load, type LoadFigures, mustExist } from "../load/load.ts";
+import { runLocalReads } from "../load/local-reads.ts";
+import { runOpenLoop } from "../load/open-loop.ts";
+import type { LoadAnswer, LoadRequest } from "./load-requests.ts";
+import { type Opened, openTarget } from "./open-target.ts";
 
 class LoadedTarget {
   readonly #latencies = new Latencies();

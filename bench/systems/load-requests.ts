@@ -1,4 +1,4 @@
-import type { Load, LoadFigures } from "../load/load.js";
+import type { Load, LoadFigures } from "../load/load.ts";
 
 /** Where a load process sends its operations. */
 export type Target =

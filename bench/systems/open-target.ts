@@ -1,15 +1,15 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { ROOT } from "@d-engine/harness";
-import type * as Server from "@d-engine/server";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { connect } from "d-engine/client";
 import { Etcd3 } from "etcd3";
-import { keyBytes, type Put } from "../load/keys.js";
-import type { Operation } from "../load/load.js";
-import { oneByteString, RawLimit } from "../raw/raw-limit.js";
-import { RawLog } from "../raw/raw-log.js";
-import type { Target } from "./load-requests.js";
+import type * as Server from "../../src/member/server/index.ts";
+import { ROOT } from "../../tools/harness/index.ts";
+import { keyBytes, type Put } from "../load/keys.ts";
+import type { Operation } from "../load/load.ts";
+import { oneByteString, RawLimit } from "../raw/raw-limit.ts";
+import { RawLog } from "../raw/raw-log.ts";
+import type { Target } from "./load-requests.ts";
 
 const readyTimeoutMs = 60_000;
 /** Generous, so that calls do not time out on a busy machine. */

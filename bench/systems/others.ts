@@ -1,8 +1,8 @@
-import { systemOptions } from "../compare.js";
-import type { ScenarioContext } from "../scenarios/scenario.js";
-import { etcdVersion } from "./etcd-nodes.js";
-import { EtcdSystem } from "./etcd-system.js";
-import type { SubjectName, System } from "./system.js";
+import { systemOptions } from "../compare.ts";
+import type { ScenarioContext } from "../scenarios/scenario.ts";
+import { etcdVersion } from "./etcd-nodes.ts";
+import { EtcdSystem } from "./etcd-system.ts";
+import type { SubjectName, System } from "./system.ts";
 
 /** The key limit for etcd. Filling more would take longer than the measurement. */
 const etcdKeysMax = 10_000;

@@ -1,7 +1,7 @@
-import type { Load } from "../load/load.js";
-import type { Target } from "./load-requests.js";
-import { endLoadProcess, loadOf, startLoadProcess } from "./start-load-process.js";
-import type { SubjectName, System, SystemOptions } from "./system.js";
+import type { Load } from "../load/load.ts";
+import type { Target } from "./load-requests.ts";
+import { endLoadProcess, loadOf, startLoadProcess } from "./start-load-process.ts";
+import type { SubjectName, System, SystemOptions } from "./system.ts";
 
 /** Starts a system that runs in the same process as its callers, and fills it with keys. */
 export async function startProcessSystem(

@@ -1,5 +1,5 @@
-import { startProcessSystem } from "./process-system.js";
-import type { System, SystemOptions } from "./system.js";
+import { startProcessSystem } from "./process-system.ts";
+import type { System, SystemOptions } from "./system.ts";
 
 /** Starts the raw limit (a minimal durable store) as a single-process system. */
 export function startRawLimit(options: SystemOptions): Promise<System> {

@@ -1,12 +1,12 @@
 import { fileURLToPath } from "node:url";
-import { AskedProcess, profilingFlags } from "../asked-process.js";
-import type { Load, LoadFigures } from "../load/load.js";
-import type { LoadAnswer, LoadRequest, Target } from "./load-requests.js";
-import type { SystemOptions } from "./system.js";
+import { AskedProcess, profilingFlags } from "../asked-process.ts";
+import type { Load, LoadFigures } from "../load/load.ts";
+import type { LoadAnswer, LoadRequest, Target } from "./load-requests.ts";
+import type { SystemOptions } from "./system.ts";
 
 export type LoadProcess = AskedProcess<LoadRequest, LoadAnswer>;
 
-const program = fileURLToPath(new URL("./load-process.js", import.meta.url));
+const program = fileURLToPath(new URL("./load-process.ts", import.meta.url));
 
 /** Starts a process that generates load on `target`. */
 export async function startLoadProcess(

@@ -1,5 +1,5 @@
-import type { Load, LoadFigures } from "../load/load.js";
-import type { CountedProcess } from "../machine/kernel-counts.js";
+import type { Load, LoadFigures } from "../load/load.ts";
+import type { CountedProcess } from "../machine/kernel-counts.ts";
 
 /** One way of calling a system, measured against the others. */
 export interface Subject {

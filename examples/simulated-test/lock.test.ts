@@ -9,8 +9,8 @@
  */
 import { type SimulatedTest, SimulationError, simulateSeeds } from "d-engine/testing";
 import { describe, expect, it } from "vitest";
-import { CarefulLock } from "./careful-lock.js";
-import { NaiveLock } from "./naive-lock.js";
+import { CarefulLock } from "./careful-lock.ts";
+import { NaiveLock } from "./naive-lock.ts";
 
 const faults = ["messageLoss", "crash", "pause"] as const;
 

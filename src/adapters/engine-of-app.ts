@@ -1,4 +1,4 @@
-import type { EngineClient } from "@d-engine/client";
+import type { EngineClient } from "../client/api/engine-client.ts";
 
 /** An engine that the app owns, such as a `SharedEngine`, `EmbeddedEngine` or `ThreadedEngine`. */
 export interface EngineOfApp {

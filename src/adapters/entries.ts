@@ -1,11 +1,14 @@
 import { isUtf8 } from "node:buffer";
-import type { Bytes, EngineClient, KeyRecord, TxnStep } from "@d-engine/client";
-import { compareBytes } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { hashedKey, hashedPrefix, isLong, isNested, keyOf } from "./entry-keys.js";
-import { ExpiringWrites } from "./expiry.js";
-import type { PrefixClaim } from "./prefix-claims.js";
-import { removeAll } from "./remove-all.js";
+import { isEngineError } from "../base/errors.ts";
+import type { Bytes } from "../client/api/client-types.ts";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import { compareBytes } from "../client/api/key-selection.ts";
+import type { TxnStep } from "../client/api/kv/txn-steps.ts";
+import type { KeyRecord } from "../client/api/watch-types.ts";
+import { hashedKey, hashedPrefix, isLong, isNested, keyOf } from "./entry-keys.ts";
+import { ExpiringWrites } from "./expiry.ts";
+import type { PrefixClaim } from "./prefix-claims.ts";
+import { removeAll } from "./remove-all.ts";
 
 export type Entry = readonly [name: string, text: string];
 

@@ -4,7 +4,7 @@
  * that byte in UTF-8, so the two forms never collide.
  */
 import { createHash } from "node:crypto";
-import type { PrefixClaim } from "./prefix-claims.js";
+import type { PrefixClaim } from "./prefix-claims.ts";
 
 const hashMark = 0xff;
 const keyBytesMax = 4096;

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { StoreBed } from "../../coordination/test/bed/index.js";
-import { centuryMs, fakeDate } from "../test/differential.js";
-import { ExpiringWrites, type Expiry } from "./expiry.js";
+import { centuryMs, fakeDate } from "../../test/adapters/differential.ts";
+import { StoreBed } from "../../test/coordination/bed/index.ts";
+import { EngineError } from "../base/errors.ts";
+import { ExpiringWrites, type Expiry } from "./expiry.ts";
 
 describe("ExpiringWrites", () => {
   it("uses TTLs after a version mismatch, and tries expiresAt again later", async () => {

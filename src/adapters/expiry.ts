@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError } from "../base/errors.ts";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import { AbstractKvClient } from "../client/api/kv/abstract-kv-client.ts";
 
 /** The longest TTL that the cluster accepts: ten years. */
 export const TTL_MS_MAX = 10 * 365 * 24 * 3_600_000;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { StoreBed } from "../../coordination/test/bed/index.js";
-import { collectWarnings } from "../test/differential.js";
-import { claimPrefix } from "./prefix-claims.js";
+import { collectWarnings } from "../../test/adapters/differential.ts";
+import { StoreBed } from "../../test/coordination/bed/index.ts";
+import { claimPrefix } from "./prefix-claims.ts";
 
 describe("claimPrefix", () => {
   it.each([

@@ -1,7 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
-import { recipesRoot } from "@d-engine/coordination/internal";
-import { storeLocal } from "./store-local.js";
-import { warn } from "./warn.js";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import { recipesRoot } from "../coordination/recipe-keys.ts";
+import { storeLocal } from "./store-local.ts";
+import { warn } from "./warn.ts";
 
 /** A key prefix that an adapter in this process uses. */
 export interface PrefixClaim {

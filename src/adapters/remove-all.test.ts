@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { StoreBed } from "../../coordination/test/bed/index.js";
-import { removeAll } from "./remove-all.js";
+import { StoreBed } from "../../test/coordination/bed/index.ts";
+import { removeAll } from "./remove-all.ts";
 
 it.each([
   { partKeys: 3, deletions: 3 },

@@ -1,5 +1,5 @@
-import type { EngineClient } from "@d-engine/client";
-import { afterPrefix, compareBytes } from "@d-engine/client/internal";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import { afterPrefix, compareBytes } from "../client/api/key-selection.ts";
 
 export interface RemoveOptions {
   /** Prefixes whose keys are kept. */

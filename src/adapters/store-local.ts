@@ -1,4 +1,4 @@
-import type { EngineClient } from "@d-engine/client";
+import type { EngineClient } from "../client/api/engine-client.ts";
 
 /**
  * Returns a function that gives each store its own instance of some in-process state. All clients

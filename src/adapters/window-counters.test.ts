@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { StoreBed } from "../../coordination/test/bed/index.js";
-import { collectWarnings, fakeDate, minuteMs } from "../test/differential.js";
-import { WindowCounters } from "./window-counters.js";
+import { collectWarnings, fakeDate, minuteMs } from "../../test/adapters/differential.ts";
+import { StoreBed } from "../../test/coordination/bed/index.ts";
+import { EngineError } from "../base/errors.ts";
+import { WindowCounters } from "./window-counters.ts";
 
 function processes(count: number) {
   const advanceDate = fakeDate();

@@ -1,10 +1,14 @@
-import type { Bytes, EngineClient, TxnCondition, TxnStep } from "@d-engine/client";
-import { shownArgument, toBytes } from "@d-engine/client/internal";
-import { addToKey, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { textOf } from "./entries.js";
-import { ttlOf } from "./expiry.js";
-import { deletesOf, endsMsOf, WindowKeySpace, type WindowKeys } from "./window-keys.js";
+import { EngineError } from "../base/errors.ts";
+import { shownArgument } from "../client/api/arguments/shown-argument.ts";
+import type { Bytes } from "../client/api/client-types.ts";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import type { TxnCondition, TxnStep } from "../client/api/kv/txn-steps.ts";
+import { toBytes } from "../client/api/to-bytes.ts";
+import { addToKey } from "../coordination/counter/add-to-key.ts";
+import { waits, withClient } from "../coordination/promised/with-client.ts";
+import { textOf } from "./entries.ts";
+import { ttlOf } from "./expiry.ts";
+import { deletesOf, endsMsOf, WindowKeySpace, type WindowKeys } from "./window-keys.ts";
 
 /** A count, and the `Date.now()` timestamp at which it ends, which may be `Infinity`. */
 export interface WindowCount {

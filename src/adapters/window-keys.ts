@@ -1,7 +1,10 @@
-import type { Bytes, EngineClient, KeyRecord, TxnStep } from "@d-engine/client";
-import { Entries, textOf } from "./entries.js";
-import { claimPrefix } from "./prefix-claims.js";
-import { warn } from "./warn.js";
+import type { Bytes } from "../client/api/client-types.ts";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import type { TxnStep } from "../client/api/kv/txn-steps.ts";
+import type { KeyRecord } from "../client/api/watch-types.ts";
+import { Entries, textOf } from "./entries.ts";
+import { claimPrefix } from "./prefix-claims.ts";
+import { warn } from "./warn.ts";
 
 /** The two keys that hold one client's window. */
 export interface WindowKeys {

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { BusyMap } from "./busy-map.js";
+import { BusyMap } from "./busy-map.ts";
 
 it("agrees with a Map, including its order, across many deletes", async () => {
   const changes = fc.array(fc.tuple(fc.nat(5), fc.boolean()), {

@@ -1,4 +1,4 @@
-import { EngineError } from "./errors.js";
+import { EngineError } from "./errors.ts";
 
 /**
  * Validates a timeout in milliseconds. Any number above 0 is valid, and `Infinity` means no

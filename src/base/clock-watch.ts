@@ -1,4 +1,4 @@
-import type { Clock } from "./ports/clock.js";
+import type { Clock } from "./ports/clock.ts";
 
 /**
  * Detects when the wall clock and the monotonic clock diverge between checks. Either the wall clock

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { ENGINE_ERRORS, EngineError, type EngineErrorCode, isEngineError } from "./errors.js";
-import { nodeId } from "./ids.js";
+import { ENGINE_ERRORS, EngineError, type EngineErrorCode, isEngineError } from "./errors.ts";
+import { nodeId } from "./ids.ts";
 
 describe("EngineError", () => {
   it.each(Object.keys(ENGINE_ERRORS) as EngineErrorCode[])(

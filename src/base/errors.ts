@@ -1,4 +1,4 @@
-import type { NodeId } from "./ids.js";
+import type { NodeId } from "./ids.ts";
 
 /**
  * The stable error codes that callers match on, each with its outcome and retry advice. Their wire

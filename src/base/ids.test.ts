@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { compareLogIds, LOG_ORIGIN, logIndex, nodeId, term } from "./ids.js";
+import { compareLogIds, LOG_ORIGIN, logIndex, nodeId, term } from "./ids.ts";
 
 describe("nodeId", () => {
   it.each([1, 2, 0xffff_ffff])("accepts %d", (value) => {

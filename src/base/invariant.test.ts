@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { assertNever, InvariantViolation, invariant } from "./invariant.js";
+import { assertNever, InvariantViolation, invariant } from "./invariant.ts";
 
 describe("invariant", () => {
   it("does not build the message if the condition holds", () => {

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { startLongTimer, timerMsMax } from "./long-timer.js";
+import { startLongTimer, timerMsMax } from "./long-timer.ts";
 
 const dayMs = 86_400_000;
 

@@ -1,4 +1,4 @@
-import type { Timer } from "./ports/clock.js";
+import type { Timer } from "./ports/clock.ts";
 
 type StartTimer = (delayMs: number, callback: () => void) => Timer;
 

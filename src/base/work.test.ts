@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { countWork, stepsDone, workDone, workSince } from "./work.js";
+import { countWork, stepsDone, workDone, workSince } from "./work.ts";
 
 describe("countWork", () => {
   it("reports the work done since a given point, largest share first", () => {

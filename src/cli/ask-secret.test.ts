@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { describe, expect, it } from "vitest";
-import { askSecret, type Terminal } from "./ask-secret.js";
+import { askSecret, type Terminal } from "./ask-secret.ts";
 
 /** Records terminal operations in order. */
 class FakeTerminal {

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../base/errors.ts";
 
 /** Whether stdin and stderr are terminals, so that the user can be prompted. */
 export function canAsk(): boolean {

@@ -1,8 +1,9 @@
-import { pointText, recordChoice, selectorOf } from "@d-engine/backup/internal";
-import { nodeClock } from "@d-engine/server";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { type StoredBackupOptions, settingsOf } from "./stored-backups.js";
+import { pointText, selectorOf } from "../member/backup/catalog/choose-backup.ts";
+import { recordChoice } from "../member/backup/catalog/line-records.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { type StoredBackupOptions, settingsOf } from "./stored-backups.ts";
 
 /** Records which store later restores bring back. Without `--cluster`, a fork fails with the choices. */
 export async function chooseLine(

@@ -1,5 +1,5 @@
-import type { LogStream } from "./log-sink.js";
-import { terminalSafe } from "./printable.js";
+import type { LogStream } from "./log-sink.ts";
+import { terminalSafe } from "./printable.ts";
 
 /** The streams that commands read and write. */
 export interface CliIo {

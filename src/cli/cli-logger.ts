@@ -1,9 +1,9 @@
-import type { Logger } from "@d-engine/server";
 import { pino, stdSerializers } from "pino";
-import type { CliIo } from "./cli-io.js";
-import type { LogLevel } from "./log-levels.js";
-import { type LogGap, LogSink } from "./log-sink.js";
-import { terminalSafe } from "./printable.js";
+import type { Logger } from "../base/ports/logger.ts";
+import type { LogLevel } from "../host/config/log-levels.ts";
+import type { CliIo } from "./cli-io.ts";
+import { type LogGap, LogSink } from "./log-sink.ts";
+import { terminalSafe } from "./printable.ts";
 
 type LineWriter = Pick<LogSink, "write">;
 

@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect, it } from "vitest";
-import { confirm } from "./confirm.js";
+import { confirm } from "./confirm.ts";
 
 it.each([
   ["y\n", true],

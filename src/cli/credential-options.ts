@@ -1,14 +1,10 @@
-import type { CredentialOptions } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import {
-  type FileFormat,
-  parseUserFile,
-  readUserFile,
-  userSecret,
-} from "@d-engine/platform/internal";
 import { type Command, Option } from "commander";
-import { askSecret, canAsk } from "./ask-secret.js";
-import { accessToken } from "./held/token-variables.js";
+import { EngineError } from "../base/errors.ts";
+import type { CredentialOptions } from "../client/connections/credentials.ts";
+import { type FileFormat, parseUserFile, readUserFile } from "../platform/user-files/user-file.ts";
+import { userSecret } from "../platform/user-files/user-text.ts";
+import { askSecret, canAsk } from "./ask-secret.ts";
+import { accessToken } from "./held/token-variables.ts";
 
 /** Credential flags. Secrets come from files or environment variables, never from arguments. */
 export interface CredentialCommandOptions {

@@ -1,6 +1,6 @@
-import { isEngineError } from "@d-engine/core";
 import { InvalidArgumentError, Option } from "commander";
-import { directoryPath } from "../start-config.js";
+import { isEngineError } from "../base/errors.ts";
+import { directoryPath } from "../host/start-config.ts";
 
 /** Creates a flag that takes a directory as a path or a `file:` URL. */
 export function directoryOption(flags: string, description: string): Option {

@@ -1,4 +1,4 @@
-import type { ExitCode } from "./exit-codes.js";
+import type { ExitCode } from "./exit-codes.ts";
 
 /**
  * Runs a command, reports any failure and records the exit code. `effect` says whether the command

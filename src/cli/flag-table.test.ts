@@ -2,13 +2,13 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Argument, Command, Option } from "commander";
 import { describe, expect, it } from "vitest";
-import { capture } from "../../test/captured-io.js";
-import { loadConfig } from "../config/load-config.js";
-import { readFlags } from "../config/named-values.js";
-import { resolveConfig } from "../config/resolve-config.js";
-import { settingNamed } from "../config/schema.js";
-import { readDate } from "./numbers.js";
-import { buildProgram } from "./run-cli.js";
+import { capture } from "../../test/host/captured-io.ts";
+import { loadConfig } from "../host/config/load-config.ts";
+import { readFlags } from "../host/config/named-values.ts";
+import { resolveConfig } from "../host/config/resolve-config.ts";
+import { settingNamed } from "../host/config/schema.ts";
+import { readDate } from "./numbers.ts";
+import { buildProgram } from "./run-cli.ts";
 
 /** A flag or argument that takes a value. */
 interface Input {

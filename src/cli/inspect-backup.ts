@@ -1,22 +1,19 @@
+import { pointText } from "../member/backup/catalog/choose-backup.ts";
 import {
   BACKUP_SEAL_BYTES,
-  type LatestOptions,
-  pointText,
-  verifySource,
-} from "@d-engine/backup/internal";
-import {
   backupPieces,
-  inspectSnapshot,
-  type SnapshotSummary,
   verifyBackup,
-} from "@d-engine/server";
-import { checkRestorable } from "@d-engine/server/internal";
-import type { CliIo } from "./cli-io.js";
-import { isEtcdFile } from "./etcd/is-etcd-file.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { progressPrinter } from "./progress.js";
-import { type RestoreCommandOptions, refuseLimit, shownSize } from "./run-snapshot.js";
-import { findBackups, type NamedBackups, type StoredBackupOptions } from "./stored-backups.js";
+  verifySource,
+} from "../member/backup/format/backup-file.ts";
+import { inspectSnapshot, type SnapshotSummary } from "../member/backup/format/inspect-snapshot.ts";
+import type { LatestOptions } from "../member/backup/restore/load-latest.ts";
+import { checkRestorable } from "../member/server/backups/restore-latest.ts";
+import type { CliIo } from "./cli-io.ts";
+import { isEtcdFile } from "./etcd/is-etcd-file.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { progressPrinter } from "./progress.ts";
+import { type RestoreCommandOptions, refuseLimit, shownSize } from "./run-snapshot.ts";
+import { findBackups, type NamedBackups, type StoredBackupOptions } from "./stored-backups.ts";
 
 export type InspectCommandOptions = StoredBackupOptions &
   Pick<RestoreCommandOptions, "until" | "skipDamaged">;
@@ -29,7 +26,7 @@ export async function inspectBackup(
 ): Promise<ExitCode> {
   if (await isEtcdFile(given)) {
     refuseLimit(options);
-    return await (await import("./etcd/etcd-backup.js")).inspectEtcdBackup(given, options, io);
+    return await (await import("./etcd/etcd-backup.ts")).inspectEtcdBackup(given, options, io);
   }
   const found = await findBackups(given, options, io);
   if (found.kind === "latest") return await inspectLatest(found.latest, options, io);

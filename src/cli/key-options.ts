@@ -1,6 +1,6 @@
-import type { KeySelection } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { type Command, Option } from "commander";
+import { EngineError } from "../base/errors.ts";
+import type { KeySelection } from "../client/api/key-selection.ts";
 
 /** Options that widen a command's key argument to a prefix or range. */
 export interface KeyOptions {

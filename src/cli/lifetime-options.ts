@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { readDate, readDurationMs, readLeaseId } from "./numbers.js";
+import { readDate, readDurationMs, readLeaseId } from "./numbers.ts";
 
 /** Flags that control a key's lifetime. Without any of them, the key never expires. */
 export interface LifetimeOptions {

@@ -1,23 +1,20 @@
 import {
-  type BackupTarget,
-  type Catalog,
-  clusterOf,
   forkText,
   isSelected,
   pointText,
-  type RestorableSpan,
-  readCatalog,
-  restorableSpans,
-  type StoredBackup,
-  Succession,
   selectorOf,
-  storeChanges,
-} from "@d-engine/backup/internal";
-import { nodeClock } from "@d-engine/server";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { describedStores, storeTable } from "./store-table.js";
-import { type StoredBackupOptions, settingsOf } from "./stored-backups.js";
+} from "../member/backup/catalog/choose-backup.ts";
+import { storeChanges } from "../member/backup/catalog/old-succession.ts";
+import { type RestorableSpan, restorableSpans } from "../member/backup/catalog/restorable-spans.ts";
+import { type Catalog, readCatalog } from "../member/backup/catalog/stored-line.ts";
+import { Succession } from "../member/backup/catalog/succession.ts";
+import { clusterOf, type StoredBackup } from "../member/backup/format/backup-name.ts";
+import type { BackupTarget } from "../member/backup/targets/backup-target.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { describedStores, storeTable } from "./store-table.ts";
+import { type StoredBackupOptions, settingsOf } from "./stored-backups.ts";
 
 /** Prints the full backups in a directory or under a prefix, and the spans that can be restored. */
 export async function listBackups(

@@ -1,8 +1,8 @@
 import { Writable } from "node:stream";
 import { describe, expect, it } from "vitest";
-import { capture } from "../../test/captured-io.js";
-import { cliLogger } from "./cli-logger.js";
-import { type LogGap, LogSink } from "./log-sink.js";
+import { capture } from "../../test/host/captured-io.ts";
+import { cliLogger } from "./cli-logger.ts";
+import { type LogGap, LogSink } from "./log-sink.ts";
 
 /** A stream that consumes lines only on request. */
 class SlowReader extends Writable {

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-import { processIo } from "./cli-io.js";
-import { runCli } from "./run-cli.js";
+import { processIo } from "./cli-io.ts";
+import { runCli } from "./run-cli.ts";
 
 /** The exit code that Node.js uses for an unsettled top-level await. */
 const UNSETTLED = 13;

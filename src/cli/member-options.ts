@@ -1,5 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
-import { readOwnId } from "./node-ids.js";
+import { readOwnId } from "./node-ids.ts";
 
 /** Adds the flags that identify the member and cluster of a new data directory. */
 export function addMemberOptions(command: Command): Command {

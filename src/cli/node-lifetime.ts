@@ -1,9 +1,9 @@
-import type { LeaderInfo } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import { RejoinRequired } from "@d-engine/server/internal";
-import type { StandaloneEngine } from "../standalone-engine.js";
-import type { CliIo } from "./cli-io.js";
-import { onStopSignal } from "./stop-signals.js";
+import { isEngineError } from "../base/errors.ts";
+import type { LeaderInfo } from "../client/api/client-types.ts";
+import type { StandaloneEngine } from "../host/standalone-engine.ts";
+import { RejoinRequired } from "../member/node/members/rejoin-required.ts";
+import type { CliIo } from "./cli-io.ts";
+import { onStopSignal } from "./stop-signals.ts";
 
 /** How long to wait at exit for a stalled reader to consume the remaining output. */
 const flushTimeoutMs = 5_000;

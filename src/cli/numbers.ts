@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "commander";
-import { DURATION_EXAMPLES, durationMsOf } from "../config/duration.js";
-import { readTime } from "./typed-time.js";
+import { DURATION_EXAMPLES, durationMsOf } from "../host/config/duration.ts";
+import { readTime } from "./typed-time.ts";
 
 /** Parses a positive integer argument. */
 export function readCount(text: string): number {

@@ -1,5 +1,5 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CliIo } from "./cli-io.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import type { CliIo } from "./cli-io.ts";
 
 interface Paged {
   readonly entries: readonly unknown[];

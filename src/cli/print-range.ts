@@ -1,11 +1,12 @@
-import type { KeyRange, KvOperations, RangeOptions } from "@d-engine/client";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { type KeyOptions, selectionOf } from "./key-options.js";
-import { printJsonPages, printPages } from "./print-pages.js";
-import { type RangeShapeOptions, rangeShapeOf } from "./range-options.js";
-import { consistencyOption, type ReadCommandOptions } from "./read-options.js";
-import { jsonRecord, recordLine } from "./record-output.js";
+import type { KvOperations } from "../client/api/kv/kv-operations.ts";
+import type { KeyRange, RangeOptions } from "../client/api/kv/range.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { type KeyOptions, selectionOf } from "./key-options.ts";
+import { printJsonPages, printPages } from "./print-pages.ts";
+import { type RangeShapeOptions, rangeShapeOf } from "./range-options.ts";
+import { consistencyOption, type ReadCommandOptions } from "./read-options.ts";
+import { jsonRecord, recordLine } from "./record-output.ts";
 
 export interface PrintRangeOptions extends ReadCommandOptions, KeyOptions, RangeShapeOptions {
   readonly rev?: number;

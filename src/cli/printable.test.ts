@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { escaped, jsonBytes, plainTextOf, visibleLine } from "./printable.js";
+import { escaped, jsonBytes, plainTextOf, visibleLine } from "./printable.ts";
 
 describe("plainTextOf", () => {
   it.each([

@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { filesSync } from "@d-engine/platform/internal";
+import { EngineError } from "../base/errors.ts";
+import { filesSync } from "../platform/threads/files-sync.ts";
 
 /** Creates or replaces a file in one step. Only the owner can read it, or any folder that is new. */
 export function writePrivateFile(path: string, text: string): void {

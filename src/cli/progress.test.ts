@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { TerminalSize } from "./cli-io.js";
-import { type Progress, progressPrinter } from "./progress.js";
+import type { TerminalSize } from "./cli-io.ts";
+import { type Progress, progressPrinter } from "./progress.ts";
 
 /** Reports `progress` once a second, and returns the printed lines. */
 function printed(seconds: number, progress: Progress, terminal?: TerminalSize): string[] {

@@ -1,5 +1,5 @@
-import type { CliIo } from "./cli-io.js";
-import { shownBytes } from "./space/space-output.js";
+import type { CliIo } from "./cli-io.ts";
+import { shownBytes } from "./space/space-output.ts";
 
 /** How far one step of a long command has come. */
 export interface Progress {

@@ -1,6 +1,6 @@
-import type { RangeShape } from "@d-engine/client/internal";
 import { type Command, Option } from "commander";
-import { readCount } from "./numbers.js";
+import type { RangeShape } from "../client/api/kv/range.ts";
+import { readCount } from "./numbers.ts";
 
 /** Flags that control the size, order and content of a range read. */
 export interface RangeShapeOptions {

@@ -1,11 +1,7 @@
-import { EngineError } from "@d-engine/core";
-import {
-  type FileFormat,
-  parseUserFile,
-  readUserFile,
-  userText,
-} from "@d-engine/platform/internal";
-import type { CliIo } from "./cli-io.js";
+import { EngineError } from "../base/errors.ts";
+import { type FileFormat, parseUserFile, readUserFile } from "../platform/user-files/user-file.ts";
+import { userText } from "../platform/user-files/user-text.ts";
+import type { CliIo } from "./cli-io.ts";
 
 /** Far above any node's request size limit. It only stops a stray pipe from exhausting memory. */
 const inputBytesMax = 64 * 1024 * 1024;

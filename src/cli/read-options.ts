@@ -1,5 +1,5 @@
-import type { Consistency } from "@d-engine/client";
 import { type Command, Option } from "commander";
+import type { Consistency } from "../client/api/client-types.ts";
 
 export interface ReadCommandOptions {
   readonly consistency?: Consistency;

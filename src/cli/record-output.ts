@@ -1,5 +1,7 @@
-import type { KeyRange, KeyRecord, KeyValue } from "@d-engine/client";
-import { escaped, jsonBytes } from "./printable.js";
+import type { KeyValue } from "../client/api/client-types.ts";
+import type { KeyRange } from "../client/api/kv/range.ts";
+import type { KeyRecord } from "../client/api/watch-types.ts";
+import { escaped, jsonBytes } from "./printable.ts";
 
 /** Formats a key and its value as one unambiguous line. */
 export function recordLine({ key, value }: KeyValue, keysOnly: boolean): string {

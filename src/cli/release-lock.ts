@@ -1,11 +1,11 @@
-import { breakLock, type LockKind } from "@d-engine/coordination";
-import { describeHolder } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { jsonEntry } from "./listings/list-locks.js";
-import { visibleLine } from "./printable.js";
-import { type RemoteOptions, withClient } from "./remote-options.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import { breakLock, describeHolder } from "../coordination/lock/break-lock.ts";
+import type { LockKind } from "../coordination/lock/list-locks.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { jsonEntry } from "./listings/list-locks.ts";
+import { visibleLine } from "./printable.ts";
+import { type RemoteOptions, withClient } from "./remote-options.ts";
 
 export interface ReleaseOptions extends RemoteOptions {
   readonly kind?: LockKind;

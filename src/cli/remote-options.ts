@@ -1,27 +1,26 @@
-import {
-  type AuthAdmin,
-  type ClusterAdmin,
-  type ConnectOptions,
-  connect,
-  connectAdmin,
-  connectAuth,
-  type RemoteClient,
-} from "@d-engine/client";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { parseEndpoints } from "@d-engine/rpc";
-import { authOver, type ControlPort } from "@d-engine/server/internal";
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import type { ConnectOptions } from "../client/connections/connect-options.ts";
+import { connectAdmin } from "../client/remote/admin/remote-admin.ts";
+import { connectAuth } from "../client/remote/admin/remote-auth.ts";
+import { connect } from "../client/remote/connect.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import type { ControlPort } from "../member/server/control/control-calls.ts";
+import { authOver } from "../member/server/control/control-client.ts";
+import { parseEndpoints } from "../wire/rpc/endpoints.ts";
 import {
   addCredentialOptions,
   type CredentialCommandOptions,
   readCredentials,
-} from "./credential-options.js";
-import { directoryOption } from "./directory-option.js";
-import { readTimeoutMs } from "./numbers.js";
-import { RESCUE_ADVICE } from "./rescue-advice.js";
-import { forwardingAdmin, throughFollower } from "./through-follower.js";
-import { addTlsOptions, readTls, type TlsCommandOptions } from "./tls-options.js";
-import { withDirectory } from "./with-directory.js";
+} from "./credential-options.ts";
+import { directoryOption } from "./directory-option.ts";
+import { readTimeoutMs } from "./numbers.ts";
+import { RESCUE_ADVICE } from "./rescue-advice.ts";
+import { forwardingAdmin, throughFollower } from "./through-follower.ts";
+import { addTlsOptions, readTls, type TlsCommandOptions } from "./tls-options.ts";
+import { withDirectory } from "./with-directory.ts";
 
 /** Options of every command that talks to a cluster. */
 export interface RemoteOptions extends CredentialCommandOptions, TlsCommandOptions {

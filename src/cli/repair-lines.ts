@@ -1,7 +1,6 @@
-import { shellWord } from "@d-engine/core/internal";
-import type { RepairReport } from "@d-engine/server";
-import type { AffectedKeys } from "@d-engine/server/internal";
-import { escaped } from "./printable.js";
+import { shellWord } from "../base/shell-word.ts";
+import type { AffectedKeys, RepairReport } from "../member/server/repair/repair-report.ts";
+import { escaped } from "./printable.ts";
 
 /** Formats a repair report for humans, one finding per line. */
 export function reportLines(report: RepairReport): readonly string[] {

@@ -1,8 +1,8 @@
-import { isEngineError } from "@d-engine/core";
-import { ConfigError } from "../config/config-error.js";
-import { FINAL_CODES } from "../final-errors.js";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
+import { isEngineError } from "../base/errors.ts";
+import { ConfigError } from "../host/config/config-error.ts";
+import { FINAL_CODES } from "../host/final-errors.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
 
 export interface ReportOptions {
   readonly json: boolean;

@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../base/errors.ts";
 
 /** Only a directory's owner may rewrite it: the node could not read files created by root. */
 export async function requireOwner(dataDir: string, task: string): Promise<void> {

@@ -1,7 +1,7 @@
-import { pointText } from "@d-engine/backup/internal";
-import { timeText } from "@d-engine/jobs/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { parseLimit } from "./restore-limit.js";
+import { timeText } from "../jobs/inspect/reasons.ts";
+import { pointText } from "../member/backup/catalog/choose-backup.ts";
+import { parseLimit } from "./restore-limit.ts";
 
 const atMs = Date.UTC(2027, 0, 5, 14, 30);
 const read = (text: string) => parseLimit(text, expect.unreachable, atMs);

@@ -1,6 +1,6 @@
-import type { RestoreLimit } from "@d-engine/backup/internal";
 import { InvalidArgumentError } from "commander";
-import { readTime, unquoted } from "./typed-time.js";
+import type { RestoreLimit } from "../member/backup/catalog/choose-backup.ts";
+import { readTime, unquoted } from "./typed-time.ts";
 
 /** Parses the value of `--until`. `warn` hears of a time that may not be the one that was meant. */
 export function parseLimit(

@@ -1,8 +1,8 @@
-import type { AuthAdmin } from "@d-engine/client";
-import type { CliIo } from "./cli-io.js";
-import { EXIT } from "./exit-codes.js";
-import type { Finish } from "./finish.js";
-import { type RemoteOptions, withAuth } from "./remote-options.js";
+import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT } from "./exit-codes.ts";
+import type { Finish } from "./finish.ts";
+import { type RemoteOptions, withAuth } from "./remote-options.ts";
 
 /** Returns a helper that applies a user or role change and prints the `done` message. */
 export function authChanges(io: CliIo, finish: Finish) {

@@ -1,40 +1,40 @@
 import { createRequire } from "node:module";
 import { Command, CommanderError } from "commander";
-import { type CliIo, escapingIo } from "./cli-io.js";
-import { addAuthCommand } from "./commands/auth.js";
-import { addCasCommand } from "./commands/cas.js";
-import { addCompactCommand } from "./commands/compact.js";
-import { addConfigCommand } from "./commands/config.js";
-import { addConsoleCommand } from "./commands/console.js";
-import { addDeleteCommand } from "./commands/delete.js";
-import { addEtcdCommand } from "./commands/etcd.js";
-import { addExportCommand, addImportCommand } from "./commands/export.js";
-import { addGetCommand } from "./commands/get.js";
-import { addLeaderCommand } from "./commands/leader.js";
-import { addLeaseCommand } from "./commands/lease.js";
-import { addLocksCommand, addSchedulesCommand } from "./commands/listings.js";
-import { addElectCommand, addLockCommand } from "./commands/lock.js";
-import { addLsCommand } from "./commands/ls.js";
-import { addMemberCommand } from "./commands/member.js";
-import { addPutCommand } from "./commands/put.js";
-import { addQueueCommand } from "./commands/queue.js";
-import { addRepairCommand } from "./commands/repair.js";
-import { addRescueCommand } from "./commands/rescue.js";
-import { addRoleCommand } from "./commands/role.js";
-import { addScanCommand } from "./commands/scan.js";
-import { addSecureCommand } from "./commands/secure.js";
-import { addSnapshotCommand } from "./commands/snapshot.js";
-import { addSpaceCommand } from "./commands/space.js";
-import { addStartCommand } from "./commands/start.js";
-import { addStatusCommand } from "./commands/status.js";
-import { addTxnCommand } from "./commands/txn.js";
-import { addUserCommand } from "./commands/user.js";
-import { addVerifyCommand } from "./commands/verify.js";
-import { addWatchCommand } from "./commands/watch.js";
-import { withDashHint } from "./dash-hint.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import type { Finish } from "./finish.js";
-import { reportError } from "./report-error.js";
+import { type CliIo, escapingIo } from "./cli-io.ts";
+import { addAuthCommand } from "./commands/auth.ts";
+import { addCasCommand } from "./commands/cas.ts";
+import { addCompactCommand } from "./commands/compact.ts";
+import { addConfigCommand } from "./commands/config.ts";
+import { addConsoleCommand } from "./commands/console.ts";
+import { addDeleteCommand } from "./commands/delete.ts";
+import { addEtcdCommand } from "./commands/etcd.ts";
+import { addExportCommand, addImportCommand } from "./commands/export.ts";
+import { addGetCommand } from "./commands/get.ts";
+import { addLeaderCommand } from "./commands/leader.ts";
+import { addLeaseCommand } from "./commands/lease.ts";
+import { addLocksCommand, addSchedulesCommand } from "./commands/listings.ts";
+import { addElectCommand, addLockCommand } from "./commands/lock.ts";
+import { addLsCommand } from "./commands/ls.ts";
+import { addMemberCommand } from "./commands/member.ts";
+import { addPutCommand } from "./commands/put.ts";
+import { addQueueCommand } from "./commands/queue.ts";
+import { addRepairCommand } from "./commands/repair.ts";
+import { addRescueCommand } from "./commands/rescue.ts";
+import { addRoleCommand } from "./commands/role.ts";
+import { addScanCommand } from "./commands/scan.ts";
+import { addSecureCommand } from "./commands/secure.ts";
+import { addSnapshotCommand } from "./commands/snapshot.ts";
+import { addSpaceCommand } from "./commands/space.ts";
+import { addStartCommand } from "./commands/start.ts";
+import { addStatusCommand } from "./commands/status.ts";
+import { addTxnCommand } from "./commands/txn.ts";
+import { addUserCommand } from "./commands/user.ts";
+import { addVerifyCommand } from "./commands/verify.ts";
+import { addWatchCommand } from "./commands/watch.ts";
+import { withDashHint } from "./dash-hint.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import type { Finish } from "./finish.ts";
+import { reportError } from "./report-error.ts";
 
 const EXIT_CODES = `
 Exit codes:
@@ -83,7 +83,7 @@ export async function runCli(args: readonly string[], streams: CliIo): Promise<E
   // etcd's flags follow Go's syntax and include --version, so Commander must not see them.
   if (args[0] === "etcd" && args[1] === "serve") {
     await finish("serves", { json: false }, async () => {
-      const { serveAsEtcd } = await import("./etcd/serve/serve.js");
+      const { serveAsEtcd } = await import("./etcd/serve/serve.ts");
       return await serveAsEtcd(args.slice(2), io, version());
     });
     return exitCode;

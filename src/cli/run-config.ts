@@ -1,14 +1,15 @@
-import { isEngineError, silentLogger } from "@d-engine/core";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
-import { NodeSecurity } from "@d-engine/server/internal";
-import { configurationPage } from "../config/configuration-page.js";
-import { defaultsJson, defaultsToml } from "../config/describe-settings.js";
-import { configFile, resolveCommandConfig } from "../config/load-config.js";
-import { effectiveSettings, printedJson, printedToml } from "../config/print-config.js";
-import type { SourcedValues } from "../config/resolve-config.js";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { jsonWarnings } from "./status/cluster-warnings.js";
+import { isEngineError } from "../base/errors.ts";
+import { silentLogger } from "../base/ports/logger.ts";
+import { configurationPage } from "../host/config/configuration-page.ts";
+import { defaultsJson, defaultsToml } from "../host/config/describe-settings.ts";
+import { configFile, resolveCommandConfig } from "../host/config/load-config.ts";
+import { effectiveSettings, printedJson, printedToml } from "../host/config/print-config.ts";
+import type { SourcedValues } from "../host/config/resolve-config.ts";
+import { NodeSecurity } from "../member/server/security/node-security.ts";
+import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { jsonWarnings } from "./status/cluster-warnings.ts";
 
 export interface ConfigOptions {
   readonly config?: string;

@@ -1,13 +1,15 @@
 import { once } from "node:events";
 import { resolve } from "node:path";
 import { inspect } from "node:util";
-import { connect, connectAdmin } from "@d-engine/client";
-import { clientStore, DirectoryConsole } from "@d-engine/console/internal";
-import type { Logger } from "@d-engine/server";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { untilStopped } from "./until-stopped.js";
-import { withDirectory } from "./with-directory.js";
+import type { Logger } from "../base/ports/logger.ts";
+import { connectAdmin } from "../client/remote/admin/remote-admin.ts";
+import { connect } from "../client/remote/connect.ts";
+import { DirectoryConsole } from "../console/directory-console.ts";
+import { clientStore } from "../console/store/client-store.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { untilStopped } from "./until-stopped.ts";
+import { withDirectory } from "./with-directory.ts";
 
 export interface ConsoleCommandOptions {
   readonly dataDir: string;

@@ -1,22 +1,23 @@
 import { constants } from "node:os";
-import { backupSnapshot, NoBackupError, type RestoreLimit } from "@d-engine/backup/internal";
-import { isEngineError } from "@d-engine/core";
-import { needsLaterWrites } from "../export/export-keys.js";
+import { isEngineError } from "../base/errors.ts";
+import { needsLaterWrites } from "../host/export/export-keys.ts";
 import {
   type ExportCounts,
   type ExportJob,
   type ExportSink,
   runExport,
-} from "../export/export-lines.js";
-import { type ImportResult, importKeys } from "../export/import-keys.js";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { progressPrinter } from "./progress.js";
-import { type RemoteOptions, withAdmin, withClient } from "./remote-options.js";
-import { reportError } from "./report-error.js";
-import { onStopSignal } from "./stop-signals.js";
-import { findBackups, type StoredBackupOptions, warnOfLaterWrites } from "./stored-backups.js";
-import { openStoreDirectory } from "./with-directory.js";
+} from "../host/export/export-lines.ts";
+import { type ImportResult, importKeys } from "../host/export/import-keys.ts";
+import { NoBackupError, type RestoreLimit } from "../member/backup/catalog/choose-backup.ts";
+import { backupSnapshot } from "../member/backup/restore/backup-snapshot.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { progressPrinter } from "./progress.ts";
+import { type RemoteOptions, withAdmin, withClient } from "./remote-options.ts";
+import { reportError } from "./report-error.ts";
+import { onStopSignal } from "./stop-signals.ts";
+import { findBackups, type StoredBackupOptions, warnOfLaterWrites } from "./stored-backups.ts";
+import { openStoreDirectory } from "./with-directory.ts";
 
 export interface ExportCommandOptions extends RemoteOptions, StoredBackupOptions {
   readonly output?: string;

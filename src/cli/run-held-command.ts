@@ -1,12 +1,14 @@
 import { constants } from "node:os";
-import { isEngineError } from "@d-engine/client";
-import { elect, type Held, withLock } from "@d-engine/coordination";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { HeldCommand } from "./held/held-command.js";
-import { PassedSignals } from "./held/passed-signals.js";
-import { heldEnvironment } from "./held/token-variables.js";
-import { type RemoteOptions, withClient } from "./remote-options.js";
+import { isEngineError } from "../base/errors.ts";
+import { elect } from "../coordination/election/elect.ts";
+import type { Held } from "../coordination/lock/held.ts";
+import { withLock } from "../coordination/lock/lock.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { HeldCommand } from "./held/held-command.ts";
+import { PassedSignals } from "./held/passed-signals.ts";
+import { heldEnvironment } from "./held/token-variables.ts";
+import { type RemoteOptions, withClient } from "./remote-options.ts";
 
 export interface HeldCommandOptions extends RemoteOptions {
   readonly ttl?: number;

@@ -1,11 +1,12 @@
-import { EngineError, isEngineError, type RemoteClient } from "@d-engine/client";
-import { systemClock } from "@d-engine/client/internal";
-import { sleep } from "@d-engine/core";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { escaped, jsonBytes } from "./printable.js";
-import { type RemoteOptions, withClient } from "./remote-options.js";
-import { untilStopped } from "./until-stopped.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import { sleep } from "../base/timing/sleep.ts";
+import { systemClock } from "../client/api/system-clock.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { escaped, jsonBytes } from "./printable.ts";
+import { type RemoteOptions, withClient } from "./remote-options.ts";
+import { untilStopped } from "./until-stopped.ts";
 
 export interface GrantCommandOptions extends RemoteOptions {
   readonly id?: number;

@@ -1,19 +1,20 @@
 import { resolve } from "node:path";
-import { type Logger, tuneRuntime } from "@d-engine/server";
+import type { Logger } from "../base/ports/logger.ts";
 import {
   engineConfigOf,
   type LoadedConfig,
   logLevelOf,
   resolveCommandConfig,
-} from "../config/load-config.js";
-import { StandaloneEngine } from "../standalone-engine.js";
-import type { CliIo } from "./cli-io.js";
-import { cliLogger } from "./cli-logger.js";
-import { etcdDirectoryError, isEtcdDirectory } from "./etcd/serve/data-directory.js";
-import { etcdVariables } from "./etcd/serve/etcd-variables.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { rejoining, untilClosed, untilStopSignal, waitForLeader } from "./node-lifetime.js";
-import { humanReport, jsonReport, type StartReport } from "./start-report.js";
+} from "../host/config/load-config.ts";
+import { StandaloneEngine } from "../host/standalone-engine.ts";
+import { tuneRuntime } from "../member/server/runtime-tuning.ts";
+import type { CliIo } from "./cli-io.ts";
+import { cliLogger } from "./cli-logger.ts";
+import { etcdDirectoryError, isEtcdDirectory } from "./etcd/serve/data-directory.ts";
+import { etcdVariables } from "./etcd/serve/etcd-variables.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { rejoining, untilClosed, untilStopSignal, waitForLeader } from "./node-lifetime.ts";
+import { humanReport, jsonReport, type StartReport } from "./start-report.ts";
 
 export interface RunNodeOptions {
   /** Path to the configuration file. */

@@ -1,13 +1,14 @@
-import { writeNewFile } from "@d-engine/backup/internal";
-import { DataRepair, type RepairReport, verifyBackup } from "@d-engine/server";
-import type { AffectedKeys } from "@d-engine/server/internal";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { jsonBytes } from "./printable.js";
-import { progressPrinter } from "./progress.js";
-import { recoveryOptions, reportLines } from "./repair-lines.js";
-import { requireOwner } from "./require-owner.js";
-import { RESCUE_ADVICE } from "./rescue-advice.js";
+import { verifyBackup } from "../member/backup/format/backup-file.ts";
+import { writeNewFile } from "../member/backup/targets/new-file.ts";
+import { DataRepair } from "../member/server/repair/data-repair.ts";
+import type { AffectedKeys, RepairReport } from "../member/server/repair/repair-report.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { jsonBytes } from "./printable.ts";
+import { progressPrinter } from "./progress.ts";
+import { recoveryOptions, reportLines } from "./repair-lines.ts";
+import { requireOwner } from "./require-owner.ts";
+import { RESCUE_ADVICE } from "./rescue-advice.ts";
 
 export interface RepairCommandOptions {
   readonly dataDir: string;

@@ -1,8 +1,8 @@
-import { shellWord } from "@d-engine/core/internal";
-import { type Rescue, rescueDirectory } from "@d-engine/server/internal";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { requireOwner } from "./require-owner.js";
+import { shellWord } from "../base/shell-word.ts";
+import { type Rescue, rescueDirectory } from "../member/server/repair/rescue-directory.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { requireOwner } from "./require-owner.ts";
 
 export interface RescueCommandOptions {
   readonly dataDir: string;

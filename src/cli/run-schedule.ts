@@ -1,11 +1,11 @@
-import { runScheduleNow } from "@d-engine/coordination";
-import { EngineError } from "@d-engine/core";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { visibleLine } from "./printable.js";
-import { hintAtStoredSchedules } from "./queues/stored-schedules-hint.js";
-import { type RemoteOptions, withClient } from "./remote-options.js";
-import { onStopSignal } from "./stop-signals.js";
+import { EngineError } from "../base/errors.ts";
+import { runScheduleNow } from "../coordination/schedule/run-schedule-now.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { visibleLine } from "./printable.ts";
+import { hintAtStoredSchedules } from "./queues/stored-schedules-hint.ts";
+import { type RemoteOptions, withClient } from "./remote-options.ts";
+import { onStopSignal } from "./stop-signals.ts";
 
 /** The longest wait that `runScheduleNow` accepts. */
 const waitMsMax = 600_000;

@@ -1,37 +1,33 @@
+import { EngineError } from "../base/errors.ts";
 import {
-  BACKUP_SEAL_BYTES,
   NoBackupError,
   pointText,
   type RestoreLimit,
-  verifyPlainBackup,
-  writeNewFile,
-} from "@d-engine/backup/internal";
-import { EngineError } from "@d-engine/core";
+} from "../member/backup/catalog/choose-backup.ts";
+import { BACKUP_SEAL_BYTES, verifyPlainBackup } from "../member/backup/format/backup-file.ts";
+import { writeNewFile } from "../member/backup/targets/new-file.ts";
 import {
-  ENGINE_DEFAULTS,
-  isClusterPattern,
-  ownNodeId,
   type RestoreDirectoryOptions,
-} from "@d-engine/server";
-import {
-  counting,
-  type OnRestoreProgress,
   restoreFile,
-  restoreLatestInto,
   restoreSource,
-} from "@d-engine/server/internal";
-import type { CliIo } from "./cli-io.js";
-import { isEtcdFile } from "./etcd/is-etcd-file.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { progressPrinter } from "./progress.js";
-import { type RemoteOptions, withAdmin } from "./remote-options.js";
-import { reportError } from "./report-error.js";
+} from "../member/server/backups/restore-directory.ts";
+import { restoreLatestInto } from "../member/server/backups/restore-latest.ts";
+import { counting, type OnRestoreProgress } from "../member/server/backups/restore-progress.ts";
+import { isClusterPattern } from "../member/server/bootstrap/cluster-pattern.ts";
+import { ownNodeId } from "../member/server/bootstrap/own-member.ts";
+import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
+import type { CliIo } from "./cli-io.ts";
+import { isEtcdFile } from "./etcd/is-etcd-file.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { progressPrinter } from "./progress.ts";
+import { type RemoteOptions, withAdmin } from "./remote-options.ts";
+import { reportError } from "./report-error.ts";
 import {
   findBackups,
   type NamedBackups,
   type StoredBackupOptions,
   warnOfLaterWrites,
-} from "./stored-backups.js";
+} from "./stored-backups.ts";
 
 export interface SaveCommandOptions extends RemoteOptions {
   readonly consistency: "linearizable" | "eventual";
@@ -78,7 +74,7 @@ export async function restore(
 ): Promise<ExitCode> {
   if (await isEtcdFile(given)) {
     refuseLimit(options);
-    return await (await import("./etcd/etcd-backup.js")).restoreEtcdBackup(given, options, io);
+    return await (await import("./etcd/etcd-backup.ts")).restoreEtcdBackup(given, options, io);
   }
   const { initialCluster, clusterToken, json } = options;
   const member = {

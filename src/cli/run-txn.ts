@@ -1,21 +1,16 @@
-import type {
-  KeyRange,
-  KeyRecord,
-  RemoteClient,
-  Txn,
-  TxnBranch,
-  TxnResult,
-  TxnStepResult,
-} from "@d-engine/client";
-import { hasEntries } from "@d-engine/client/internal";
-import { assertNever } from "@d-engine/core";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { readInputText } from "./read-input.js";
-import { jsonRange, recordLine } from "./record-output.js";
-import { type RemoteOptions, withClient } from "./remote-options.js";
-import { readScript } from "./txn/read-script.js";
-import { inLine, type ScriptPart } from "./txn/script.js";
+import { assertNever } from "../base/invariant.ts";
+import type { KeyRange } from "../client/api/kv/range.ts";
+import type { Txn, TxnResult } from "../client/api/kv/txn.ts";
+import { hasEntries, type TxnBranch, type TxnStepResult } from "../client/api/kv/txn-steps.ts";
+import type { KeyRecord } from "../client/api/watch-types.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { readInputText } from "./read-input.ts";
+import { jsonRange, recordLine } from "./record-output.ts";
+import { type RemoteOptions, withClient } from "./remote-options.ts";
+import { readScript } from "./txn/read-script.ts";
+import { inLine, type ScriptPart } from "./txn/script.ts";
 
 export type TxnCommandOptions = RemoteOptions;
 

@@ -1,18 +1,13 @@
-import {
-  EngineError,
-  isEngineError,
-  type RemoteClient,
-  type Watch,
-  type WatchEvent,
-  type WatchOptions,
-} from "@d-engine/client";
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { type KeyOptions, selectionOf } from "./key-options.js";
-import { escaped, jsonBytes } from "./printable.js";
-import { jsonRecord } from "./record-output.js";
-import { type RemoteOptions, withClient } from "./remote-options.js";
-import { untilStopped } from "./until-stopped.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import type { Watch, WatchEvent, WatchOptions } from "../client/api/watch-types.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { type KeyOptions, selectionOf } from "./key-options.ts";
+import { escaped, jsonBytes } from "./printable.ts";
+import { jsonRecord } from "./record-output.ts";
+import { type RemoteOptions, withClient } from "./remote-options.ts";
+import { untilStopped } from "./until-stopped.ts";
 
 export interface WatchCommandOptions extends RemoteOptions, KeyOptions {
   readonly rev?: number;

@@ -1,6 +1,6 @@
 import { type Command, Option } from "commander";
-import { isDuration } from "../config/duration.js";
-import { type ConfigName, flagOf, tableRows } from "../config/setting-table.js";
+import { isDuration } from "../host/config/duration.ts";
+import { type ConfigName, flagOf, tableRows } from "../host/config/setting-table.ts";
 
 /** The flags that `--help` lists, with their defaults. All other settings have hidden flags. */
 const SHOWN: { readonly [K in ConfigName]?: string } = {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { capture } from "../../test/captured-io.js";
-import { humanReport } from "./start-report.js";
+import { capture } from "../../test/host/captured-io.ts";
+import { humanReport } from "./start-report.ts";
 
 it("humanReport suggests commands with the node's endpoint and TLS flags", () => {
   const ready = { address: "0.0.0.0:9082", dataDir: "/data", nodeId: 1, leaderId: 1, term: 3 };

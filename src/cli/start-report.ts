@@ -1,5 +1,5 @@
-import type { RecoveryProgress } from "@d-engine/core";
-import type { CliIo } from "./cli-io.js";
+import type { RecoveryProgress } from "../raft/ports/storage-engine.ts";
+import type { CliIo } from "./cli-io.ts";
 
 export interface ReadyFacts {
   /** The bound `host:port`. */

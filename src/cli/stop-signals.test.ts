@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { onStopSignal } from "./stop-signals.js";
+import { onStopSignal } from "./stop-signals.ts";
 
 it("treats Ctrl-Break on Windows as a request to stop", () => {
   const platform = vi.spyOn(process, "platform", "get").mockReturnValue("win32");

@@ -1,5 +1,6 @@
 import { constants } from "node:os";
-import { type StopSignal, thisPlatform } from "@d-engine/platform";
+import type { StopSignal } from "../platform/platform.ts";
+import { thisPlatform } from "../platform/this-platform.ts";
 
 /** Signals within this interval count as one: both the terminal and npm deliver a Ctrl-C. */
 export const samePressMs = 500;

@@ -1,12 +1,10 @@
-import {
-  type BackupKey,
-  type BackupTarget,
-  type Catalog,
-  readLocation,
-  type Succession,
-  selectorOf,
-} from "@d-engine/backup/internal";
-import { escaped } from "./printable.js";
+import { selectorOf } from "../member/backup/catalog/choose-backup.ts";
+import { readLocation } from "../member/backup/catalog/store-location.ts";
+import type { Catalog } from "../member/backup/catalog/stored-line.ts";
+import type { Succession } from "../member/backup/catalog/succession.ts";
+import type { BackupKey } from "../member/backup/format/backup-key.ts";
+import type { BackupTarget } from "../member/backup/targets/backup-target.ts";
+import { escaped } from "./printable.ts";
 
 /** One of the stores between which an operator must choose. */
 export interface DescribedStore {

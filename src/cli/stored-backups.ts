@@ -1,23 +1,20 @@
 import { open as openFile, stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
-import {
-  BackupKey,
-  type BackupSource,
-  backupSource,
-  bucketMistake,
-  type LatestOptions,
-  laterWrites,
-  parseLocation,
-  parseName,
-  startsEncrypted,
-  targetOpener,
-} from "@d-engine/backup/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { pathMistake } from "@d-engine/platform/internal";
-import { nodeClock } from "@d-engine/server";
-import { resolveCommandConfig } from "../config/load-config.js";
-import { mergedValues } from "../config/resolve-config.js";
-import type { CliIo } from "./cli-io.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import { resolveCommandConfig } from "../host/config/load-config.ts";
+import { mergedValues } from "../host/config/resolve-config.ts";
+import type { BackupSource } from "../member/backup/format/backup-file.ts";
+import { BackupKey } from "../member/backup/format/backup-key.ts";
+import { parseName } from "../member/backup/format/backup-name.ts";
+import { startsEncrypted } from "../member/backup/format/encryption.ts";
+import { laterWrites } from "../member/backup/restore/later-writes.ts";
+import type { LatestOptions } from "../member/backup/restore/load-latest.ts";
+import { bucketMistake, parseLocation } from "../member/backup/targets/backup-location.ts";
+import { backupSource } from "../member/backup/targets/backup-source.ts";
+import { targetOpener } from "../member/backup/targets/open-target.ts";
+import { pathMistake } from "../platform/user-files/typed-path.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import type { CliIo } from "./cli-io.ts";
 
 type BackupLocation = ReturnType<typeof parseLocation>;
 

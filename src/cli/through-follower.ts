@@ -1,11 +1,11 @@
-import { type ClusterAdmin, type ConnectOptions, connectAdmin } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import {
-  adminOver,
-  type ControlPort,
-  callHost,
-  type GuestDirectory,
-} from "@d-engine/server/internal";
+import { isEngineError } from "../base/errors.ts";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import type { ConnectOptions } from "../client/connections/connect-options.ts";
+import { connectAdmin } from "../client/remote/admin/remote-admin.ts";
+import type { ControlPort } from "../member/server/control/control-calls.ts";
+import { adminOver } from "../member/server/control/control-client.ts";
+import { callHost } from "../member/server/control/control-service.ts";
+import type { GuestDirectory } from "../member/server/local/guest-directory.ts";
 
 /**
  * Runs `use` with the control port of a directory's host if its node follows another member, and

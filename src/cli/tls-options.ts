@@ -1,12 +1,9 @@
-import type { ClientTls, ConnectOptions } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import {
-  CERTIFICATE_FILE,
-  type FileFormat,
-  KEY_FILE,
-  readUserFile,
-} from "@d-engine/platform/internal";
 import { type Command, Option } from "commander";
+import { EngineError } from "../base/errors.ts";
+import type { ConnectOptions } from "../client/connections/connect-options.ts";
+import { CERTIFICATE_FILE, KEY_FILE } from "../platform/user-files/pem-formats.ts";
+import { type FileFormat, readUserFile } from "../platform/user-files/user-file.ts";
+import type { ClientTls } from "../wire/rpc/client/client-tls.ts";
 
 /** TLS flags of a command. Certificates and keys are paths to PEM files. */
 export interface TlsCommandOptions {

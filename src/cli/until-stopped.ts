@@ -1,6 +1,6 @@
-import type { CliIo } from "./cli-io.js";
-import { EXIT, type ExitCode } from "./exit-codes.js";
-import { onStopSignal } from "./stop-signals.js";
+import type { CliIo } from "./cli-io.ts";
+import { EXIT, type ExitCode } from "./exit-codes.ts";
+import { onStopSignal } from "./stop-signals.ts";
 
 /** Runs `work` until SIGINT, SIGTERM or a closed stdout, all of which exit with code 0. */
 export async function untilStopped(

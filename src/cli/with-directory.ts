@@ -1,15 +1,11 @@
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { EngineError, isEngineError } from "@d-engine/core";
-import {
-  type GuestDirectory,
-  IDENTITY_NAME,
-  isMissing,
-  openGuestDirectory,
-  storageError,
-} from "@d-engine/server/internal";
-import { HostElection } from "../shared/host-election.js";
-import { RESCUE_ADVICE } from "./rescue-advice.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import { HostElection } from "../host/shared/host-election.ts";
+import { type GuestDirectory, openGuestDirectory } from "../member/server/local/guest-directory.ts";
+import { IDENTITY_NAME } from "../store/storage/directory/identity-file.ts";
+import { isMissing, storageError } from "../store/storage/storage-errors.ts";
+import { RESCUE_ADVICE } from "./rescue-advice.ts";
 
 export interface OpenedDirectory {
   readonly directory: GuestDirectory;

@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../base/errors.ts";
 
 /** A static file of the page. */
 export interface Asset {

@@ -1,22 +1,21 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { EngineError, realTime } from "@d-engine/core";
-import { parseHostPort } from "@d-engine/rpc";
-import {
-  type AdminSite,
-  ANONYMOUS,
-  Callers,
-  type Logger,
-  type StartedKvNode,
-} from "@d-engine/server";
-import type { Call, CallContext } from "./api/call.js";
-import { callsOf } from "./api/calls.js";
-import { nodeContext } from "./api/node-context.js";
-import type { ConsoleLevel } from "./api-types.js";
-import { loadPageFiles, type PageFiles } from "./assets.js";
-import { Overview } from "./cluster/overview.js";
-import { hostName, isLocal, isLoopback } from "./http/checks.js";
-import { nodeExchange } from "./http/node-exchange.js";
-import { Site } from "./site.js";
+import { EngineError } from "../base/errors.ts";
+import type { Logger } from "../base/ports/logger.ts";
+import { realTime } from "../base/timing/real-time.ts";
+import { ANONYMOUS } from "../member/node/kv-node/caller.ts";
+import { Callers } from "../member/server/auth/callers.ts";
+import type { AdminSite } from "../member/server/observability/admin-server.ts";
+import type { StartedKvNode } from "../member/server/started-kv-node.ts";
+import { parseHostPort } from "../wire/rpc/endpoints.ts";
+import type { Call, CallContext } from "./api/call.ts";
+import { callsOf } from "./api/calls.ts";
+import { nodeContext } from "./api/node-context.ts";
+import type { ConsoleLevel } from "./api-types.ts";
+import { loadPageFiles, type PageFiles } from "./assets.ts";
+import { Overview } from "./cluster/overview.ts";
+import { hostName, isLocal, isLoopback } from "./http/checks.ts";
+import { nodeExchange } from "./http/node-exchange.ts";
+import { Site } from "./site.ts";
 
 /** Console levels, from least to most access. */
 export const CONSOLE_LEVELS: readonly ConsoleLevel[] = ["off", "status", "readOnly", "full"];

@@ -2,18 +2,19 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { ClusterAdmin } from "@d-engine/client";
-import { EngineError, type NodeIdentity } from "@d-engine/core";
-import { parseHostPort } from "@d-engine/rpc";
-import type { Logger } from "@d-engine/server";
-import { type ClientContext, clientCallsOf } from "./api/client-calls.js";
-import { loadPageFiles } from "./assets.js";
-import { textReply } from "./http/answer.js";
-import { checkToken, hostName, isLoopback } from "./http/checks.js";
-import { nodeExchange } from "./http/node-exchange.js";
-import { type Guard, Site } from "./site.js";
-import { type LockDirectory, readProcesses } from "./store/read-processes.js";
-import type { Store } from "./store/store.js";
+import { EngineError } from "../base/errors.ts";
+import type { Logger } from "../base/ports/logger.ts";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import type { NodeIdentity } from "../raft/ports/storage-engine.ts";
+import { parseHostPort } from "../wire/rpc/endpoints.ts";
+import { type ClientContext, clientCallsOf } from "./api/client-calls.ts";
+import { loadPageFiles } from "./assets.ts";
+import { textReply } from "./http/answer.ts";
+import { checkToken, hostName, isLoopback } from "./http/checks.ts";
+import { nodeExchange } from "./http/node-exchange.ts";
+import { type Guard, Site } from "./site.ts";
+import { type LockDirectory, readProcesses } from "./store/read-processes.ts";
+import type { Store } from "./store/store.ts";
 
 export interface DirectoryConsoleOptions {
   /** The path of the data directory, for display. */

@@ -1,17 +1,18 @@
 /** The JSON messages about job queues. They keep the shapes of the public API, without `undefined`. */
+import type { FailureGroup, FailureReport } from "../jobs/api/failure-types.ts";
+import type { QueueStatus, StepInfo } from "../jobs/api/inspection-types.ts";
+import type { JobReason } from "../jobs/api/job-types.ts";
+import type { OutputEvent } from "../jobs/api/output-types.ts";
+import type { JobSchedule } from "../jobs/api/schedule-types.ts";
+import type { SearchPage } from "../jobs/api/search-types.ts";
 import type {
-  FailureGroup,
-  FailureReport,
-  JobReason,
-  JobSchedule,
-  OutputEvent,
-  QueueStatus,
-  SearchPage,
-  StepInfo,
-} from "@d-engine/jobs";
-import type { InspectedDetails, InspectedJob, InspectedState } from "@d-engine/jobs/internal";
+  InspectedDetails,
+  InspectedJob,
+  InspectedState,
+} from "../jobs/inspect/queue-inspector.ts";
 
-export type { AttemptInfo, JobError, JobReason, QueueMinute } from "@d-engine/jobs";
+export type { AttemptInfo, QueueMinute } from "../jobs/api/inspection-types.ts";
+export type { JobError, JobReason } from "../jobs/api/job-types.ts";
 export type { InspectedState };
 
 /** A queue of `d-engine/jobs`, or of the BullMQ backend. Each kind has its own names. */

@@ -1,15 +1,15 @@
-import { realTime } from "@d-engine/core";
-import type { Logger } from "@d-engine/server";
-import type { Call, StoreContext } from "./api/call.js";
-import { withoutWrites } from "./api/read-only.js";
-import type { ConsoleLevel } from "./api-types.js";
-import type { PageFiles } from "./assets.js";
-import { jsonReply, POLL_REPLY, type Reply, replyOf, textReply } from "./http/answer.js";
-import { CallBudget } from "./http/call-budget.js";
-import { checkCall, checkHost } from "./http/checks.js";
-import type { EventStream } from "./http/event-stream.js";
-import type { Exchange } from "./http/exchange.js";
-import { HttpRefusal, refusalOf } from "./http/refusal.js";
+import type { Logger } from "../base/ports/logger.ts";
+import { realTime } from "../base/timing/real-time.ts";
+import type { Call, StoreContext } from "./api/call.ts";
+import { withoutWrites } from "./api/read-only.ts";
+import type { ConsoleLevel } from "./api-types.ts";
+import type { PageFiles } from "./assets.ts";
+import { jsonReply, POLL_REPLY, type Reply, replyOf, textReply } from "./http/answer.ts";
+import { CallBudget } from "./http/call-budget.ts";
+import { checkCall, checkHost } from "./http/checks.ts";
+import type { EventStream } from "./http/event-stream.ts";
+import type { Exchange } from "./http/exchange.ts";
+import { HttpRefusal, refusalOf } from "./http/refusal.ts";
 
 /** Decides what one request may do. */
 export interface Guard<Context> {

@@ -1,5 +1,5 @@
 /** The JSON messages of the Storage and Keys tabs. See `api-types.ts` for the conventions. */
-import type { KeyAnswer, KeyEntry } from "./api-types.js";
+import type { KeyAnswer, KeyEntry } from "./api-types.ts";
 
 /** Response of `/api/space`. The fields are those of `SpaceReport`. */
 export interface SpaceAnswer {

@@ -1,6 +1,7 @@
-import { declareCall, isOptions, isSignal, isText } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { isClient } from "./recipe-checks.js";
+import { EngineError } from "../base/errors.ts";
+import { isOptions, isSignal, isText } from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { isClient } from "./recipe-checks.ts";
 
 /** Options for `listLocks` and `listSchedules`. */
 export interface ListingOptions {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { CoordinationClient } from "./coordination-client.js";
-import * as recipes from "./index.js";
+import type { CoordinationClient } from "./coordination-client.ts";
+import * as recipes from "./index.ts";
 
 /** A stub is enough, because arguments are validated before the client is used. */
 const client = { txn: () => undefined } as unknown as CoordinationClient;

@@ -1,6 +1,6 @@
-import { checkOf, isText } from "@d-engine/client/internal";
-import { isPromised } from "./promised/start-gate.js";
-import { isStandardSchema } from "./validate/standard-schema.js";
+import { checkOf, isText } from "../client/api/arguments/checks.ts";
+import { isPromised } from "./promised/start-gate.ts";
+import { isStandardSchema } from "./validate/standard-schema.ts";
 
 const aClient = "a client from engine.client() or connect()";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { recipePrefix } from "./recipe-keys.js";
+import { recipePrefix } from "./recipe-keys.ts";
 
 describe("recipePrefix", () => {
   it.each([

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../base/errors.ts";
 
 /** Prefix of all coordination keys, which keeps them apart from application keys. */
 export const recipesRoot = "_coordination/";

@@ -1,7 +1,9 @@
-import { AbstractKvClient, type RecipeScope } from "@d-engine/client/internal";
-import type { Clock, Logger } from "@d-engine/core";
-import type { CoordinationClient } from "./coordination-client.js";
-import { programDateMsOf, TestDate } from "./internal/test-date.js";
+import type { Clock } from "../base/ports/clock.ts";
+import type { Logger } from "../base/ports/logger.ts";
+import { AbstractKvClient } from "../client/api/kv/abstract-kv-client.ts";
+import type { RecipeScope } from "../client/api/recipe-scope.ts";
+import type { CoordinationClient } from "./coordination-client.ts";
+import { programDateMsOf, TestDate } from "./internal/test-date.ts";
 
 /** The dependencies of a coordination recipe. */
 export interface RecipePorts {

@@ -1,6 +1,6 @@
-import { type EngineErrorCode, isEngineError } from "@d-engine/core";
-import { NOBODY } from "@d-engine/kv";
-import { StatusError } from "@d-engine/node";
+import { type EngineErrorCode, isEngineError } from "../base/errors.ts";
+import { StatusError } from "../member/node/streams/served-call.ts";
+import { NOBODY } from "../store/kv/auth/auth-state.ts";
 
 type Status = ConstructorParameters<typeof StatusError>[0];
 type Refusal = readonly [status: Status, text: string];

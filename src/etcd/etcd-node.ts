@@ -1,31 +1,29 @@
-import { type DeleteRangeCommand, encodeKvWrite, Slab, type TxnCommand } from "@d-engine/codec";
-import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
-import {
-  type InParts,
-  type KeyRange,
-  type ReadSource,
-  TOO_MANY_DELETES,
-  type WriteOutcome,
-} from "@d-engine/kv";
-import {
-  type Answer,
-  type CallPassing,
-  type KvNode,
-  type Monitoring,
-  type OwnAddress,
-  PROGRAM,
-  type SharedStreams,
-  type UnaryRequest,
-  type UserAccounts,
-} from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { TxnRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "./errors.js";
-import { tooLarge, WAS_APPLIED } from "./kv/answer-limits.js";
-import { atLeader } from "./leader/at-leader.js";
-import { etcdAnswer } from "./wire/etcd-pair.js";
-import { Headers } from "./wire/header.js";
-import { encodeKvAnswer, type KvAnswer } from "./wire/kv-answers.js";
+import { EngineError, isEngineError } from "../base/errors.ts";
+import type { NodeId } from "../base/ids.ts";
+import { PROGRAM } from "../member/node/kv-node/caller.ts";
+import type { KvNode } from "../member/node/kv-node/kv-node.ts";
+import type { Monitoring } from "../member/node/members/monitoring.ts";
+import type { OwnAddress } from "../member/node/services/cluster-view.ts";
+import type { SharedStreams } from "../member/node/services/member-services.ts";
+import type { CallPassing } from "../member/node/streams/call-passing.ts";
+import type { Answer, UnaryRequest } from "../member/node/streams/served-call.ts";
+import type { UserAccounts } from "../member/node/streams/user-accounts.ts";
+import { TOO_MANY_DELETES } from "../store/kv/handlers/delete-range.ts";
+import type { InParts } from "../store/kv/parts.ts";
+import type { KeyRange } from "../store/kv/prefix-range.ts";
+import type { ReadSource } from "../store/kv/store-state.ts";
+import type { WriteOutcome } from "../store/kv/write-outcome.ts";
+import type { DeleteRangeCommand, TxnCommand } from "../wire/codec/kv-command.ts";
+import { Slab } from "../wire/codec/slab.ts";
+import { encodeKvWrite } from "../wire/codec/write-marks.ts";
+import { TxnRequestSchema } from "../wire/proto/etcd.ts";
+import { create, toBinary } from "../wire/proto/index.ts";
+import { refusal } from "./errors.ts";
+import { tooLarge, WAS_APPLIED } from "./kv/answer-limits.ts";
+import { atLeader } from "./leader/at-leader.ts";
+import { etcdAnswer } from "./wire/etcd-pair.ts";
+import { Headers } from "./wire/header.ts";
+import { encodeKvAnswer, type KvAnswer } from "./wire/kv-answers.ts";
 
 /** The limits that etcd lets operators change. */
 export interface EtcdLimits {

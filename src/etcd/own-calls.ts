@@ -3,9 +3,15 @@ import {
   type ServedService,
   type UnaryRequest,
   wholeBody,
-} from "@d-engine/node";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
+} from "../member/node/streams/served-call.ts";
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "../wire/proto/index.ts";
 
 interface Method<Request extends DescMessage, Response extends DescMessage> {
   readonly name: string;

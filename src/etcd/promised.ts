@@ -1,4 +1,4 @@
-import type { Answer, ServeUnary, UnaryRequest } from "@d-engine/node";
+import type { Answer, ServeUnary, UnaryRequest } from "../member/node/streams/served-call.ts";
 
 /**
  * Calls `serve` and returns its result or error as a promise. Reuses a returned promise; an `async`

@@ -1,55 +1,59 @@
+import { callerFirst, checkCaller } from "../member/node/streams/caller-first.ts";
+import type { ServeHttp } from "../member/node/streams/http-call.ts";
+import type { ServedService, ServeStream, ServeUnary } from "../member/node/streams/served-call.ts";
 import {
-  callerFirst,
-  checkCaller,
-  type ServedService,
-  type ServeHttp,
-  type ServeStream,
-  type ServeUnary,
-} from "@d-engine/node";
-import type { DescMethod, DescService } from "@d-engine/proto";
-import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@d-engine/proto/etcd";
-import { serveAuthenticate } from "./auth/authenticate.js";
-import { serveUserChanges } from "./auth/change-users.js";
-import { serveUserViews } from "./auth/read-users.js";
+  Auth,
+  Cluster,
+  Election,
+  KV,
+  Lease,
+  Lock,
+  Maintenance,
+  Watch,
+} from "../wire/proto/etcd.ts";
+import type { DescMethod, DescService } from "../wire/proto/index.ts";
+import { serveAuthenticate } from "./auth/authenticate.ts";
+import { serveUserChanges } from "./auth/change-users.ts";
+import { serveUserViews } from "./auth/read-users.ts";
 import {
   serveMemberAdd,
   serveMemberPromote,
   serveMemberRemove,
   serveMemberUpdate,
-} from "./cluster/change-members.js";
-import { checkLearnerServes } from "./cluster/learners.js";
-import { serveMemberList } from "./cluster/member-list.js";
-import { serveCampaign, serveLeader, serveProclaim, serveResign } from "./election/election.js";
-import { serveObserve } from "./election/observe.js";
-import { toEtcdError, toEtcdTextError } from "./errors.js";
-import { EtcdNode, type EtcdSetup } from "./etcd-node.js";
-import { jsonGateway } from "./json/gateway.js";
-import { serveCompact } from "./kv/compact.js";
-import { serveDeleteRange } from "./kv/delete-range.js";
-import { servePut } from "./kv/put.js";
-import { serveRange } from "./kv/range.js";
-import { serveRangeStream } from "./kv/range-stream.js";
-import { serveTxn } from "./kv/txn.js";
-import { atLeader } from "./leader/at-leader.js";
-import { RequiredLeader } from "./leader/required-leader.js";
-import { serveGrant } from "./lease/grant.js";
-import { serveKeepAlive } from "./lease/keep-alive.js";
-import { serveLeases, serveTimeToLive } from "./lease/read-leases.js";
-import { serveRevoke } from "./lease/revoke.js";
-import { serveLock, serveUnlock } from "./lock/lock.js";
-import { serveDefragment, serveMoveLeader } from "./maintenance/admin-calls.js";
-import { serveAlarm } from "./maintenance/alarms.js";
-import { serveHash, serveHashKv } from "./maintenance/hash.js";
-import { serveSnapshot } from "./maintenance/snapshot.js";
-import { serveStatus } from "./maintenance/status.js";
-import { CallMetrics } from "./metrics/call-metrics.js";
-import { metricsPage } from "./metrics/metrics-page.js";
-import { ownCalls } from "./own-calls.js";
-import { healthPages } from "./pages/health.js";
-import { jsonPage, type Page } from "./pages/page.js";
-import { promised } from "./promised.js";
-import { ETCD_VERSION, STORAGE_VERSION } from "./version.js";
-import { serveWatch } from "./watch/watch-stream.js";
+} from "./cluster/change-members.ts";
+import { checkLearnerServes } from "./cluster/learners.ts";
+import { serveMemberList } from "./cluster/member-list.ts";
+import { serveCampaign, serveLeader, serveProclaim, serveResign } from "./election/election.ts";
+import { serveObserve } from "./election/observe.ts";
+import { toEtcdError, toEtcdTextError } from "./errors.ts";
+import { EtcdNode, type EtcdSetup } from "./etcd-node.ts";
+import { jsonGateway } from "./json/gateway.ts";
+import { serveCompact } from "./kv/compact.ts";
+import { serveDeleteRange } from "./kv/delete-range.ts";
+import { servePut } from "./kv/put.ts";
+import { serveRange } from "./kv/range.ts";
+import { serveRangeStream } from "./kv/range-stream.ts";
+import { serveTxn } from "./kv/txn.ts";
+import { atLeader } from "./leader/at-leader.ts";
+import { RequiredLeader } from "./leader/required-leader.ts";
+import { serveGrant } from "./lease/grant.ts";
+import { serveKeepAlive } from "./lease/keep-alive.ts";
+import { serveLeases, serveTimeToLive } from "./lease/read-leases.ts";
+import { serveRevoke } from "./lease/revoke.ts";
+import { serveLock, serveUnlock } from "./lock/lock.ts";
+import { serveDefragment, serveMoveLeader } from "./maintenance/admin-calls.ts";
+import { serveAlarm } from "./maintenance/alarms.ts";
+import { serveHash, serveHashKv } from "./maintenance/hash.ts";
+import { serveSnapshot } from "./maintenance/snapshot.ts";
+import { serveStatus } from "./maintenance/status.ts";
+import { CallMetrics } from "./metrics/call-metrics.ts";
+import { metricsPage } from "./metrics/metrics-page.ts";
+import { ownCalls } from "./own-calls.ts";
+import { healthPages } from "./pages/health.ts";
+import { jsonPage, type Page } from "./pages/page.ts";
+import { promised } from "./promised.ts";
+import { ETCD_VERSION, STORAGE_VERSION } from "./version.ts";
+import { serveWatch } from "./watch/watch-stream.ts";
 
 export interface EtcdApi {
   /** The gRPC services. Their errors have etcd's codes and texts. */

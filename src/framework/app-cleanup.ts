@@ -1,8 +1,8 @@
 import { Server } from "node:net";
 import { inspect } from "node:util";
-import { sleep } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import { StartedWork } from "./started-work.js";
+import { sleep } from "../base/timing/sleep.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import { StartedWork } from "./started-work.ts";
 
 /** The time for work that cannot be followed, such as a callback that waits for an open connection. */
 export const CLEANUP_GRACE_MS = 3_000;

@@ -1,10 +1,11 @@
-import { checkOf, declareCall, isFunction, isOptions, isText } from "@d-engine/client/internal";
-import { CopyGroup } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { isBuilding, isHelper } from "./phase.js";
-import { processWide } from "./process-wide.js";
-import { reloadOnEdits } from "./reload-on-edits.js";
-import { Shutdown } from "./shutdown.js";
+import { EngineError } from "../base/errors.ts";
+import { checkOf, isFunction, isOptions, isText } from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { CopyGroup } from "../coordination/internal/copy-group.ts";
+import { isBuilding, isHelper } from "./phase.ts";
+import { processWide } from "./process-wide.ts";
+import { reloadOnEdits } from "./reload-on-edits.ts";
+import { Shutdown } from "./shutdown.ts";
 
 /** Options for `runInBackground`. */
 export interface BackgroundOptions {

@@ -1,5 +1,5 @@
-import { EmbeddedEngine } from "../embedded-engine.js";
-import type { Engine } from "../engine.js";
+import { EmbeddedEngine } from "../host/embedded-engine.ts";
+import type { Engine } from "../host/engine.ts";
 
 /**
  * Starts the engine that a build gets in place of the real one. The real one could make the build

@@ -1,5 +1,5 @@
 import type { Server } from "node:http";
-import type { AppCleanup } from "./app-cleanup.js";
+import type { AppCleanup } from "./app-cleanup.ts";
 
 /**
  * Closes an HTTP server on the application's behalf, without letting the application notice yet.

@@ -1,11 +1,11 @@
 import { subscribe } from "node:diagnostics_channel";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
-import { sleep } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import type { AppCleanup } from "./app-cleanup.js";
-import { DrainingServer } from "./draining-server.js";
-import { processWide } from "./process-wide.js";
-import { RuntimeServers } from "./runtime-servers.js";
+import { sleep } from "../base/timing/sleep.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import type { AppCleanup } from "./app-cleanup.ts";
+import { DrainingServer } from "./draining-server.ts";
+import { processWide } from "./process-wide.ts";
+import { RuntimeServers } from "./runtime-servers.ts";
 
 interface Exchange {
   readonly server: Server;

@@ -4,5 +4,5 @@
  * @module d-engine/framework
  */
 
-export { type BackgroundOptions, runInBackground } from "./framework/background.js";
-export { startEngine } from "./framework/start-engine.js";
+export { type BackgroundOptions, runInBackground } from "./background.ts";
+export { startEngine } from "./start-engine.ts";

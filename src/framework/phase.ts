@@ -1,4 +1,4 @@
-import { isFrameworkBuild, isFrameworkHelper } from "@d-engine/coordination/internal";
+import { isFrameworkBuild, isFrameworkHelper } from "../coordination/internal/framework-build.ts";
 
 /** These tools prerender in their own process, and set no variable that says so. */
 const buildTool =

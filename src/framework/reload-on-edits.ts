@@ -1,9 +1,9 @@
-import type { Timer } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import { HttpServers } from "./http-servers.js";
-import { nextOrigin } from "./phase.js";
-import { processWide } from "./process-wide.js";
-import { watchSources } from "./watch-sources.js";
+import type { Timer } from "../base/ports/clock.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import { HttpServers } from "./http-servers.ts";
+import { nextOrigin } from "./phase.ts";
+import { processWide } from "./process-wide.ts";
+import { watchSources } from "./watch-sources.ts";
 
 interface Reloaded {
   readonly route: string;

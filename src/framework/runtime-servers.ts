@@ -1,5 +1,5 @@
-import { sleep } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
+import { sleep } from "../base/timing/sleep.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
 
 /** A server of `Bun.serve` or `Deno.serve`. */
 interface RuntimeServer {

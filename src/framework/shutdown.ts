@@ -1,13 +1,15 @@
 import { once } from "node:events";
-import { scopeOf, settlesWithin, stopAllCopies } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import type { Engine } from "../engine.js";
-import { AppCleanup, CLEANUP_GRACE_MS, warn } from "./app-cleanup.js";
-import { HeldSignals, type Signal } from "./held-signals.js";
-import { HttpServers } from "./http-servers.js";
-import { nextOrigin } from "./phase.js";
-import { processWide } from "./process-wide.js";
+import { EngineError } from "../base/errors.ts";
+import { stopAllCopies } from "../coordination/internal/running-copies.ts";
+import { settlesWithin } from "../coordination/internal/waiting.ts";
+import { scopeOf } from "../coordination/recipe-ports.ts";
+import type { Engine } from "../host/engine.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import { AppCleanup, CLEANUP_GRACE_MS, warn } from "./app-cleanup.ts";
+import { HeldSignals, type Signal } from "./held-signals.ts";
+import { HttpServers } from "./http-servers.ts";
+import { nextOrigin } from "./phase.ts";
+import { processWide } from "./process-wide.ts";
 
 /** Requests and jobs get this long each, which fits into the 45 seconds that our guides allow. */
 export const SHUTDOWN_TIMEOUT_MS = 20_000;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Shutdown } from "./shutdown.js";
-import { startEngine } from "./start-engine.js";
+import { Shutdown } from "./shutdown.ts";
+import { startEngine } from "./start-engine.ts";
 
 it("startEngine starts again after a failed start, and after a close", async () => {
   // The real one would take over the signals of the test's process.

@@ -1,11 +1,11 @@
 import { resolve } from "node:path";
-import type { Engine } from "../engine.js";
-import { type SharedConfig, SharedEngine } from "../shared/shared-engine.js";
-import { startConfigOf } from "../start-config.js";
-import { startBuildEngine } from "./build-engine.js";
-import { isBuilding, isHelper } from "./phase.js";
-import { processWide } from "./process-wide.js";
-import { SHUTDOWN_TIMEOUT_MS, Shutdown } from "./shutdown.js";
+import type { Engine } from "../host/engine.ts";
+import { type SharedConfig, SharedEngine } from "../host/shared/shared-engine.ts";
+import { startConfigOf } from "../host/start-config.ts";
+import { startBuildEngine } from "./build-engine.ts";
+import { isBuilding, isHelper } from "./phase.ts";
+import { processWide } from "./process-wide.ts";
+import { SHUTDOWN_TIMEOUT_MS, Shutdown } from "./shutdown.ts";
 
 /**
  * Starts a `SharedEngine` that lives as long as your framework's server. Every call with the same

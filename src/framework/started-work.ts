@@ -1,5 +1,5 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
-import { isPromised } from "@d-engine/coordination/internal";
+import { isPromised } from "../coordination/promised/start-gate.ts";
 
 interface Resource {
   readonly type: string;

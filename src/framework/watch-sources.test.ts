@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { watchSources } from "./watch-sources.js";
+import { watchSources } from "./watch-sources.ts";
 
 function watched(folders: string[], foldersMax?: number) {
   const root = mkdtempSync(join(tmpdir(), "sources-"));

@@ -1,6 +1,6 @@
 import { type FSWatcher, readdirSync, watch } from "node:fs";
 import { join, sep } from "node:path";
-import { filesSync } from "@d-engine/platform/internal";
+import { filesSync } from "../platform/threads/files-sync.ts";
 
 interface SourceListener {
   readonly onEdit: () => void;

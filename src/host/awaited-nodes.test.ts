@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { keepWhileAwaited } from "./awaited-nodes.js";
+import { keepWhileAwaited } from "./awaited-nodes.ts";
 
 it("keeps the process alive while a node has calls in flight", async () => {
   const kept: Promise<unknown>[] = [];

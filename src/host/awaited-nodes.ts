@@ -1,4 +1,5 @@
-import type { Driver, ProcessRef } from "@d-engine/server";
+import type { Driver } from "../member/node/driver/driver.ts";
+import type { ProcessRef } from "../member/server/process-ref.ts";
 
 type Node = Pick<Driver<unknown>, "isIdle" | "settled" | "closed">;
 

@@ -1,10 +1,11 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { realTime } from "@d-engine/core";
-import { blockingWrites, DiskSpeed, fileThreads } from "@d-engine/platform/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { EmbeddedEngine } from "./index.js";
+import { realTime } from "../base/timing/real-time.ts";
+import { EmbeddedEngine } from "../index.ts";
+import { DiskSpeed } from "../platform/threads/disk-speed.ts";
+import { blockingWrites, fileThreads } from "../platform/threads/file-calls.ts";
 
 let dataDir: string;
 let engine: EmbeddedEngine;

@@ -1,9 +1,10 @@
-import { backendOver, PrimaryClient } from "@d-engine/client/internal";
-import { decodeChannelRequest } from "@d-engine/codec/internal";
-import { channel } from "@d-engine/coordination";
-import { EngineError } from "@d-engine/core";
 import { expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine } from "./embedded-engine.js";
+import { EngineError } from "../base/errors.ts";
+import { backendOver } from "../client/api/kv/backend.ts";
+import { PrimaryClient } from "../client/api/sessions/primary-client.ts";
+import { channel } from "../coordination/index.ts";
+import { decodeChannelRequest } from "../wire/codec/channel.ts";
+import { EmbeddedEngine } from "./embedded-engine.ts";
 
 /** A client whose requests pass through `route.handle`, and a healthy one of the same engine. */
 async function start() {

@@ -1,11 +1,12 @@
-import type { RemoteClient } from "@d-engine/client";
-import { connectAdminLike } from "@d-engine/client/internal";
-import { type Health, readHealth } from "@d-engine/console/internal";
-import { isPromised } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import type { Engine } from "./engine.js";
-import type { EngineHandle } from "./engine-handle.js";
-import { isRemote, sourceGate } from "./store-source.js";
+import { isEngineError } from "../base/errors.ts";
+import { connectAdminLike } from "../client/remote/admin/remote-admin.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import type { Health } from "../console/health/health-types.ts";
+import { readHealth } from "../console/health/read-health.ts";
+import { isPromised } from "../coordination/promised/start-gate.ts";
+import type { Engine } from "./engine.ts";
+import type { EngineHandle } from "./engine-handle.ts";
+import { isRemote, sourceGate } from "./store-source.ts";
 
 const timeoutMsMax = 5_000;
 

@@ -1,10 +1,11 @@
 import { inspect } from "node:util";
-import type { RemoteClient } from "@d-engine/client";
-import { MountedConsole } from "@d-engine/console/internal";
-import { EngineError } from "@d-engine/core";
-import { guardedLogger, type Logger } from "@d-engine/server";
-import type { Engine } from "./engine.js";
-import { lazyStoreOf } from "./mounted-stores.js";
+import { EngineError } from "../base/errors.ts";
+import type { Logger } from "../base/ports/logger.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import { MountedConsole } from "../console/mounted/mounted-console.ts";
+import { guardedLogger } from "../member/server/observability/guarded-hooks.ts";
+import type { Engine } from "./engine.ts";
+import { lazyStoreOf } from "./mounted-stores.ts";
 
 /** A request of `node:http`, `node:http2`, Express or Fastify. */
 export interface ConsoleRequest {

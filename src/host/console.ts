@@ -5,19 +5,14 @@
  * @module d-engine/console
  */
 
-export type {
-  AnyQueueStatus,
-  Health,
-  Problem,
-  QueueKind,
-  QueueRef,
-} from "@d-engine/console/internal";
-export { checkHealth } from "./check-health.js";
+export type { Health, Problem } from "../console/health/health-types.ts";
+export type { AnyQueueStatus, QueueKind, QueueRef } from "../console/queue-types.ts";
+export { checkHealth } from "./check-health.ts";
 export type {
   ConsoleHandler,
   ConsoleHandlerOptions,
   ConsoleRequest,
   ConsoleResponse,
-} from "./console-handler.js";
-export { consoleFetchHandler, consoleHandler } from "./console-handler.js";
-export { jobMetrics } from "./job-metrics.js";
+} from "./console-handler.ts";
+export { consoleFetchHandler, consoleHandler } from "./console-handler.ts";
+export { jobMetrics } from "./job-metrics.ts";

@@ -1,28 +1,30 @@
-import type { CallOptions, Consistency, ReadOptions } from "@d-engine/client";
 import {
   checkOf,
-  declareCall,
   isFunction,
   isObject,
   isOptions,
   optional,
-  READ_CHECKS,
-} from "@d-engine/client/internal";
-import type { NodeIdentity, StateMachine, StorageEngine } from "@d-engine/core";
-import { whileStarting } from "@d-engine/platform/internal";
+} from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
 import {
-  type Driver,
-  type DriverMetrics,
-  type EngineSettingsInput,
-  guardedHooks,
-  ProcessRef,
-  resolveSettings,
-  type StartHooks,
-  startNode,
-  wrapOpaque,
-} from "@d-engine/server";
-import { driverView, elected } from "./driver-view.js";
-import { EngineHandle } from "./engine-handle.js";
+  type CallOptions,
+  type Consistency,
+  READ_CHECKS,
+  type ReadOptions,
+} from "../client/api/client-types.ts";
+import type { Driver } from "../member/node/driver/driver.ts";
+import { wrapOpaque } from "../member/node/driver/membership/system-command.ts";
+import type { DriverMetrics } from "../member/node/driver/metrics/metrics.ts";
+import { guardedHooks } from "../member/server/observability/guarded-hooks.ts";
+import { ProcessRef } from "../member/server/process-ref.ts";
+import { type EngineSettingsInput, resolveSettings } from "../member/server/settings/options.ts";
+import type { StartHooks } from "../member/server/settings/start-hooks.ts";
+import { startNode } from "../member/server/start-node.ts";
+import { whileStarting } from "../platform/threads/file-calls.ts";
+import type { StateMachine } from "../raft/ports/state-machine.ts";
+import type { NodeIdentity, StorageEngine } from "../raft/ports/storage-engine.ts";
+import { driverView, elected } from "./driver-view.ts";
+import { EngineHandle } from "./engine-handle.ts";
 
 /** Settings for an engine with custom storage or a custom state machine. */
 export type CustomEngineConfig = EngineSettingsInput & StartHooks;

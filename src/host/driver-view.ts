@@ -1,8 +1,10 @@
-import { isEngineError } from "@d-engine/core";
-import { type Driver, membershipSource, ProcessRef } from "@d-engine/server";
-import { keepWhileAwaited } from "./awaited-nodes.js";
-import type { EngineHandle } from "./engine-handle.js";
-import type { NodeView } from "./node-view.js";
+import { isEngineError } from "../base/errors.ts";
+import type { Driver } from "../member/node/driver/driver.ts";
+import { membershipSource } from "../member/node/kv-node/membership-source.ts";
+import { ProcessRef } from "../member/server/process-ref.ts";
+import { keepWhileAwaited } from "./awaited-nodes.ts";
+import type { EngineHandle } from "./engine-handle.ts";
+import type { NodeView } from "./node-view.ts";
 
 /** Returns the view of a node in this thread, whose pending calls then keep the process alive. */
 export function driverView<Result>(driver: Driver<Result>): NodeView {

@@ -1,6 +1,6 @@
-import { queue } from "@d-engine/jobs";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine } from "./embedded-engine.js";
+import { queue } from "../jobs/index.ts";
+import { EmbeddedEngine } from "./embedded-engine.ts";
 
 async function withWorker() {
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();

@@ -1,53 +1,52 @@
 import type { MessagePort } from "node:worker_threads";
-import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
-import { declareCall, isObject, optional, RecipeScope, traced } from "@d-engine/client/internal";
-import { TestDate } from "@d-engine/coordination/internal";
-import { EngineError, type NodeIdentity } from "@d-engine/core";
-import { forbidBlocking, whileStarting } from "@d-engine/platform/internal";
+import { EngineError } from "../base/errors.ts";
+import { silentLogger } from "../base/ports/logger.ts";
+import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import { isObject, optional } from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { RecipeScope } from "../client/api/recipe-scope.ts";
+import { traced } from "../client/api/traced.ts";
+import { TestDate } from "../coordination/internal/test-date.ts";
+import type { ForwardingClient } from "../member/node/clients/forwarding-client.ts";
+import type { DriverMetrics } from "../member/node/driver/metrics/metrics.ts";
+import type { LocalNode } from "../member/node/kv-node/local-node.ts";
+import { membershipSource } from "../member/node/kv-node/membership-source.ts";
+import { EmbeddedAdmin } from "../member/server/admin/embedded-admin.ts";
+import { embeddedAuth } from "../member/server/admin/embedded-auth.ts";
+import { readMemberClocks } from "../member/server/admin/member-clocks.ts";
+import type { ControlPort, HostDuty } from "../member/server/control/control-calls.ts";
+import { ControlServer } from "../member/server/control/control-server.ts";
+import { EngineFailure } from "../member/server/engine-failure.ts";
+import { type OpenLocalPort, openLocalPort } from "../member/server/local/open-local-port.ts";
+import { InProcessStandby } from "../member/server/local/standby/in-process-standby.ts";
+import { nodeClient } from "../member/server/node-client.ts";
+import type { AdminServer } from "../member/server/observability/admin-server.ts";
+import { guardedHooks } from "../member/server/observability/guarded-hooks.ts";
+import { ProcessRef } from "../member/server/process-ref.ts";
+import type { GrpcServer } from "../member/server/services/grpc-server.ts";
 import {
-  type AdminServer,
-  type DriverMetrics,
-  EmbeddedAdmin,
   type EngineSettingsInput,
-  embeddedAuth,
-  type ForwardingClient,
-  type GrpcServer,
-  guardedHooks,
-  type LocalNode,
-  membershipSource,
-  nodeClient,
-  nodeClock,
-  type OpenLocalPort,
-  openLocalPort,
-  ProcessRef,
   type ResolvedSettings,
   resolveSettings,
-  type StartedKvNode,
-  type StartHooks,
-  silentLogger,
-  startKvNode,
-  ThreadServer,
-  type ThreadServerSetup,
-  type ThreadWelcome,
-} from "@d-engine/server";
-import {
-  type ControlPort,
-  ControlServer,
-  type DirectoryClaim,
-  EngineFailure,
-  type HostDuty,
-  InProcessStandby,
-  LOCK_NAME,
-  readMemberClocks,
-  startMemoryNode,
-} from "@d-engine/server/internal";
-import { CustomEngine, type CustomEngineParts } from "./custom-engine.js";
-import { driverView, elected } from "./driver-view.js";
-import type { Engine } from "./engine.js";
-import { type DirectoryAccess, EngineHandle } from "./engine-handle.js";
-import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.js";
-import { hashSettings } from "./host-settings.js";
-import { limitsOf } from "./limits-in-force.js";
+} from "../member/server/settings/options.ts";
+import type { StartHooks } from "../member/server/settings/start-hooks.ts";
+import { startKvNode, startMemoryNode } from "../member/server/start-kv-node.ts";
+import type { StartedKvNode } from "../member/server/started-kv-node.ts";
+import type { ThreadWelcome } from "../member/server/thread/thread-messages.ts";
+import { ThreadServer, type ThreadServerSetup } from "../member/server/thread/thread-server.ts";
+import { forbidBlocking, whileStarting } from "../platform/threads/file-calls.ts";
+import type { NodeIdentity } from "../raft/ports/storage-engine.ts";
+import { LOCK_NAME } from "../store/storage/directory/data-directory.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
+import type { DirectoryClaim } from "../store/storage/node/owned-directory.ts";
+import { CustomEngine, type CustomEngineParts } from "./custom-engine.ts";
+import { driverView, elected } from "./driver-view.ts";
+import type { Engine } from "./engine.ts";
+import { type DirectoryAccess, EngineHandle } from "./engine-handle.ts";
+import { etcdLimitsOf, withEtcdDefaults } from "./etcd-limits.ts";
+import { hashSettings } from "./host-settings.ts";
+import { limitsOf } from "./limits-in-force.ts";
 import {
   type AsEtcd,
   type EtcdPages,
@@ -55,9 +54,9 @@ import {
   openPort,
   type PortConfig,
   resolvePort,
-} from "./node-port.js";
-import { skipTime } from "./skip-time.js";
-import { type StartArgument, startConfigOf } from "./start-config.js";
+} from "./node-port.ts";
+import { skipTime } from "./skip-time.ts";
+import { type StartArgument, startConfigOf } from "./start-config.ts";
 
 /**
  * The data directory and the settings. Only `dataDir` is required. Besides the options below, it

@@ -1,10 +1,13 @@
-import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import { type ChangeSource, Changes, type ClusterState } from "@d-engine/client/internal";
-import type { NodeIdentity } from "@d-engine/core";
-import { type LocalSystem, type NodeState, ProcessRef } from "@d-engine/server";
-import { statusPart } from "@d-engine/server/internal";
-import type { NodeView } from "./node-view.js";
-import { type WaitReadyOptions, waitReady } from "./wait-ready.js";
+import { type ChangeSource, Changes } from "../client/api/changes.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../client/api/client-types.ts";
+import type { ClusterState } from "../client/api/recipe-scope.ts";
+import type { NodeState } from "../member/node/driver/lifecycle.ts";
+import { statusPart } from "../member/server/control/status-part.ts";
+import { ProcessRef } from "../member/server/process-ref.ts";
+import type { NodeIdentity } from "../raft/ports/storage-engine.ts";
+import type { LocalSystem } from "../store/storage/node/local-system.ts";
+import type { NodeView } from "./node-view.ts";
+import { type WaitReadyOptions, waitReady } from "./wait-ready.ts";
 
 /** The handles needed to list the processes of a data directory. @internal */
 export interface DirectoryAccess {

@@ -1,10 +1,13 @@
-import type { AuthAdmin, ClusterAdmin } from "@d-engine/client";
-import { type MemberClock, traced } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import type { DriverMetrics } from "@d-engine/server";
-import { adminOver, authOver, type ControlPort } from "@d-engine/server/internal";
-import { EngineHandle } from "./engine-handle.js";
-import type { NodeView } from "./node-view.js";
+import { isEngineError } from "../base/errors.ts";
+import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import type { MemberClock } from "../client/api/member-clocks.ts";
+import { traced } from "../client/api/traced.ts";
+import type { DriverMetrics } from "../member/node/driver/metrics/metrics.ts";
+import type { ControlPort } from "../member/server/control/control-calls.ts";
+import { adminOver, authOver } from "../member/server/control/control-client.ts";
+import { EngineHandle } from "./engine-handle.ts";
+import type { NodeView } from "./node-view.ts";
 
 export interface DistantNode extends NodeView {
   readonly control: ControlPort;

@@ -1,13 +1,11 @@
-import type {
-  AuthAdmin,
-  ClusterAdmin,
-  EngineClient,
-  LeaderInfo,
-  MembershipSnapshot,
-} from "@d-engine/client";
-import type { NodeIdentity } from "@d-engine/core";
-import type { DriverMetrics, NodeState } from "@d-engine/server";
-import type { WaitReadyOptions } from "./wait-ready.js";
+import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../client/api/client-types.ts";
+import type { EngineClient } from "../client/api/engine-client.ts";
+import type { NodeState } from "../member/node/driver/lifecycle.ts";
+import type { DriverMetrics } from "../member/node/driver/metrics/metrics.ts";
+import type { NodeIdentity } from "../raft/ports/storage-engine.ts";
+import type { WaitReadyOptions } from "./wait-ready.ts";
 
 /**
  * The interface of `SharedEngine`, `EmbeddedEngine` and `ThreadedEngine`. Code that takes an

@@ -1,8 +1,11 @@
-import { EngineError, integer, problemOf } from "@d-engine/core";
-import type { EtcdLimits } from "@d-engine/etcd";
-import { ENGINE_DEFAULTS, ENGINE_RULES, type EngineSettingsInput } from "@d-engine/server";
-import { callCapacity, REQUEST_OVERHEAD_BYTES } from "@d-engine/server/internal";
-import type { PortConfig } from "./node-port.js";
+import { EngineError } from "../base/errors.ts";
+import { integer, problemOf } from "../base/settings/setting-rule.ts";
+import type { EtcdLimits } from "../etcd/index.ts";
+import { ENGINE_DEFAULTS, type EngineSettingsInput } from "../member/server/settings/options.ts";
+import { ENGINE_RULES } from "../member/server/settings/setting-rules.ts";
+import { callCapacity } from "../member/server/wire/call-memory.ts";
+import { REQUEST_OVERHEAD_BYTES } from "../member/server/wire/message-sizes.ts";
+import type { PortConfig } from "./node-port.ts";
 
 type Settings = Pick<PortConfig, "etcd" | "etcdTxnOpsMax" | "etcdRequestBytesMax"> &
   Pick<

@@ -1,4 +1,4 @@
-import type { EngineErrorCode } from "@d-engine/core";
+import type { EngineErrorCode } from "../base/errors.ts";
 
 /** The errors of a node that no restart of the same program can fix. */
 export const FINAL_CODES: ReadonlySet<EngineErrorCode> = new Set([

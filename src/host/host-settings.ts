@@ -1,9 +1,9 @@
 /** Compares the settings that a process was given with those of the host, which alone are in force. */
 import { createHash } from "node:crypto";
 import { resolve } from "node:path";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
-import type { EngineStatus } from "@d-engine/server/internal";
-import { CONSOLE_DEFAULT } from "./node-port.js";
+import type { EngineStatus } from "../member/server/control/control-calls.ts";
+import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
+import { CONSOLE_DEFAULT } from "./node-port.ts";
 
 /** Settings by name. They are hashed, because some are secrets. */
 export type SettingHashes = NonNullable<EngineStatus["settings"]>;

@@ -1,10 +1,11 @@
-import type { RemoteClient } from "@d-engine/client";
-import { readJobMetrics, within } from "@d-engine/console/internal";
-import { isPromised } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { readingsText } from "@d-engine/server/internal";
-import type { Engine } from "./engine.js";
-import { isRemote, sourceGate } from "./store-source.js";
+import { isEngineError } from "../base/errors.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import { within } from "../console/health/read-health.ts";
+import { readJobMetrics } from "../console/metrics/read-job-metrics.ts";
+import { isPromised } from "../coordination/promised/start-gate.ts";
+import { readingsText } from "../member/server/observability/node-registry.ts";
+import type { Engine } from "./engine.ts";
+import { isRemote, sourceGate } from "./store-source.ts";
 
 /** Prometheus gives up on a scrape after this long, by default. */
 const timeoutMsMax = 10_000;

@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
+import { EngineError } from "../base/errors.ts";
+import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
 
 type Limits = Readonly<Record<string, number>>;
 

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../base/errors.ts";
 
 /**
  * Loads the optional etcd API. The specifier is built at run time because bundlers split a literal
@@ -7,7 +7,7 @@ import { EngineError } from "@d-engine/core";
  *
  * @throws EngineError `INVALID_REQUEST` if a bundler has omitted the package
  */
-export async function loadEtcd(): Promise<typeof import("@d-engine/etcd")> {
+export async function loadEtcd(): Promise<typeof import("../etcd/index.ts")> {
   const etcdPackage = ["@d-engine", "etcd"].join("/");
   try {
     return await import(/* @vite-ignore */ etcdPackage);

@@ -1,10 +1,12 @@
-import type { ClusterAdmin, RemoteClient } from "@d-engine/client";
-import { type AbstractKvClient, connectAdminLike } from "@d-engine/client/internal";
-import { MountedStore } from "@d-engine/console/internal";
-import { isPromised } from "@d-engine/coordination/internal";
-import type { Engine } from "./engine.js";
-import type { EngineHandle } from "./engine-handle.js";
-import { isRemote, sourceGate } from "./store-source.js";
+import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import type { AbstractKvClient } from "../client/api/kv/abstract-kv-client.ts";
+import { connectAdminLike } from "../client/remote/admin/remote-admin.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import { MountedStore } from "../console/mounted/mounted-store.ts";
+import { isPromised } from "../coordination/promised/start-gate.ts";
+import type { Engine } from "./engine.ts";
+import type { EngineHandle } from "./engine-handle.ts";
+import { isRemote, sourceGate } from "./store-source.ts";
 
 /** How long a request waits for an engine that is still starting. */
 const startMsMax = 30_000;

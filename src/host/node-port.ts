@@ -1,32 +1,25 @@
 import { isIP } from "node:net";
-import { EngineError } from "@d-engine/client";
-import { Console, type ConsoleLevel } from "@d-engine/console";
-import { nodeJobMetrics } from "@d-engine/console/internal";
-import { realTime } from "@d-engine/core";
-import type { EtcdApi, EtcdLimits, EtcdSetup } from "@d-engine/etcd";
-import { parseHostPort } from "@d-engine/rpc";
-import {
-  AdminServer,
-  addressInPattern,
-  ENGINE_DEFAULTS,
-  type GrpcServer,
-  isClusterPattern,
-  type Logger,
-  type OwnMember,
-  ownNodeId,
-  parseInitialCluster,
-  type StartedKvNode,
-  silentLogger,
-} from "@d-engine/server";
-import {
-  type Listener,
-  openLoginFile,
-  type StartSurroundings,
-  startGrpcServer,
-  streamLimitsByMemory,
-  usableListenAddress,
-} from "@d-engine/server/internal";
-import { loadEtcd } from "./load-etcd.js";
+import { EngineError } from "../base/errors.ts";
+import { type Logger, silentLogger } from "../base/ports/logger.ts";
+import { realTime } from "../base/timing/real-time.ts";
+import type { ConsoleLevel } from "../console/api-types.ts";
+import { Console } from "../console/console.ts";
+import { nodeJobMetrics } from "../console/metrics/node-job-metrics.ts";
+import type { EtcdApi, EtcdLimits, EtcdSetup } from "../etcd/index.ts";
+import { openLoginFile } from "../member/server/auth/login-file.ts";
+import { addressInPattern, isClusterPattern } from "../member/server/bootstrap/cluster-pattern.ts";
+import { parseInitialCluster } from "../member/server/bootstrap/initial-cluster.ts";
+import { type OwnMember, ownNodeId } from "../member/server/bootstrap/own-member.ts";
+import { AdminServer } from "../member/server/observability/admin-server.ts";
+import { type GrpcServer, startGrpcServer } from "../member/server/services/grpc-server.ts";
+import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
+import type { StartSurroundings } from "../member/server/settings/start-hooks.ts";
+import type { StartedKvNode } from "../member/server/started-kv-node.ts";
+import { streamLimitsByMemory } from "../member/server/wire/limits.ts";
+import { usableListenAddress } from "../member/server/wire/listen-address.ts";
+import type { Listener } from "../member/server/wire/listeners.ts";
+import { parseHostPort } from "../wire/rpc/endpoints.ts";
+import { loadEtcd } from "./load-etcd.ts";
 
 /** A node's network settings. */
 export interface PortConfig {

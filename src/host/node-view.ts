@@ -1,7 +1,7 @@
-import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import type { ChangeSource } from "@d-engine/client/internal";
-import type { NodeState } from "@d-engine/server";
-import type { EngineStatus } from "@d-engine/server/internal";
+import type { ChangeSource } from "../client/api/changes.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../client/api/client-types.ts";
+import type { NodeState } from "../member/node/driver/lifecycle.ts";
+import type { EngineStatus } from "../member/server/control/control-calls.ts";
 
 export type Readiness = Pick<EngineStatus, "leader" | "awaitsVote" | "waitsFor">;
 

@@ -1,7 +1,8 @@
-import { checkOf, declareCall } from "@d-engine/client/internal";
-import type { TestDate } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
+import { EngineError } from "../base/errors.ts";
+import { checkOf } from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
+import type { TestDate } from "../coordination/internal/test-date.ts";
+import { nodeClock } from "../store/storage/node/node-clock.ts";
 
 const yearsMax = 1_000;
 const skipMsMax = yearsMax * 365 * 86_400_000;

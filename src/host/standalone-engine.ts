@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import type { MembershipSnapshot } from "@d-engine/client";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
-import { EmbeddedEngine, type EngineConfig } from "./embedded-engine.js";
-import { type StartArgument, startConfigOf } from "./start-config.js";
+import type { MembershipSnapshot } from "../client/api/client-types.ts";
+import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
+import { EmbeddedEngine, type EngineConfig } from "./embedded-engine.ts";
+import { type StartArgument, startConfigOf } from "./start-config.ts";
 
 /**
  * The settings of an `EmbeddedEngine`, with a numeric `nodeId`. A standalone engine always listens.

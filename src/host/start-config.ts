@@ -1,9 +1,10 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { EngineError } from "@d-engine/client";
-import { nearest, shownArgument } from "@d-engine/client/internal";
-import { checkTypedPath } from "@d-engine/platform/internal";
-import { warnOfGarbledNames } from "./variable-names.js";
+import { EngineError } from "../base/errors.ts";
+import { nearest } from "../client/api/arguments/nearest.ts";
+import { shownArgument } from "../client/api/arguments/shown-argument.ts";
+import { checkTypedPath } from "../platform/user-files/typed-path.ts";
+import { warnOfGarbledNames } from "./variable-names.ts";
 
 /** The first argument of `start`: a path, a `file:` URL, or the settings including `dataDir`. */
 export type StartArgument<Config> =

@@ -1,7 +1,7 @@
-import type { RemoteClient } from "@d-engine/client";
-import { StartGate } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import type { Engine } from "./engine.js";
+import { EngineError } from "../base/errors.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import { StartGate } from "../coordination/promised/start-gate.ts";
+import type { Engine } from "./engine.ts";
 
 /** What the console, the health check and the job metrics read from. */
 export type StoreSource = Engine | RemoteClient;

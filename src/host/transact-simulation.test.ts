@@ -1,8 +1,8 @@
-import { isEngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { records, transact } from "./coordination.js";
-import { type SimulatedCluster, simulate } from "./testing.js";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { isEngineError } from "../base/errors.ts";
+import { records, transact } from "../coordination/index.ts";
+import { type SimulatedCluster, simulate } from "../testing/index.ts";
 
 const total = 400;
 const accountsMax = 6;

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { ScriptedLeaders } from "./testing/leader-source.js";
-import { waitReady } from "./wait-ready.js";
+import { ScriptedLeaders } from "./testing/leader-source.ts";
+import { waitReady } from "./wait-ready.ts";
 
 const noFailure = () => undefined;
 

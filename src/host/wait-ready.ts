@@ -1,11 +1,9 @@
-import type { LeaderInfo } from "@d-engine/client";
-import {
-  CALL_CHECKS,
-  type ChangeSource,
-  declareOptions,
-  systemClock,
-} from "@d-engine/client/internal";
-import { checkTimeout, EngineError } from "@d-engine/core";
+import { checkTimeout } from "../base/check-timeout.ts";
+import { EngineError } from "../base/errors.ts";
+import { declareOptions } from "../client/api/arguments/declare-call.ts";
+import type { ChangeSource } from "../client/api/changes.ts";
+import { CALL_CHECKS, type LeaderInfo } from "../client/api/client-types.ts";
+import { systemClock } from "../client/api/system-clock.ts";
 
 /** Options for `waitReady`. */
 export interface WaitReadyOptions {

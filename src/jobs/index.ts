@@ -1,6 +1,6 @@
 /**
  * Durable background jobs, delivered at least once. Start with {@link queue}.
- * @module @d-engine/jobs
+ * @module d-engine/jobs
  */
 
 export type {
@@ -9,7 +9,7 @@ export type {
   FailuresOptions,
   RetryAllOptions,
   RunAllNowOptions,
-} from "./api/failure-types.js";
+} from "./api/failure-types.ts";
 export type {
   BatchHandler,
   BatchJob,
@@ -26,7 +26,7 @@ export type {
   StepResult,
   UndoContext,
   WaitForOptions,
-} from "./api/handler-types.js";
+} from "./api/handler-types.ts";
 export type {
   AttemptInfo,
   ChildInfo,
@@ -35,14 +35,14 @@ export type {
   QueueStatus,
   StepInfo,
   WorkerInfo,
-} from "./api/inspection-types.js";
+} from "./api/inspection-types.ts";
 export {
   JobCanceledError,
   JobFailedError,
   PermanentFailure,
   RetryLater,
   StepFailedError,
-} from "./api/job-errors.js";
+} from "./api/job-errors.ts";
 export type {
   AddManyOptions,
   AddOptions,
@@ -71,14 +71,14 @@ export type {
   QueueSettings,
   Retention,
   RetryOptions,
-} from "./api/job-types.js";
-export type { OutputEvent, OutputOptions } from "./api/output-types.js";
-export { Queue, queue } from "./api/queue.js";
+} from "./api/job-types.ts";
+export type { OutputEvent, OutputOptions } from "./api/output-types.ts";
+export { Queue, queue } from "./api/queue.ts";
 export type {
   JobSchedule,
   JobScheduleOptions,
   SchedulePage,
   SchedulesOptions,
-} from "./api/schedule-types.js";
-export type { SearchOptions, SearchPage } from "./api/search-types.js";
-export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.js";
+} from "./api/schedule-types.ts";
+export type { SearchOptions, SearchPage } from "./api/search-types.ts";
+export type { BatchOptions, Worker, WorkerStats, WorkOptions } from "./api/worker-types.ts";

@@ -1,6 +1,6 @@
-import type { Platform } from "./platform.js";
-import { bsd, linux, macOs, unix } from "./unix/unix-platforms.js";
-import { windows } from "./windows/windows-platform.js";
+import type { Platform } from "./platform.ts";
+import { bsd, linux, macOs, unix } from "./unix/unix-platforms.ts";
+import { windows } from "./windows/windows-platform.ts";
 
 /** Returns the implementation for a value of `process.platform`. */
 export function platformNamed(name: NodeJS.Platform): Platform {

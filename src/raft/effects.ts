@@ -1,8 +1,8 @@
-import type { Entry, MembershipChange } from "./entry.js";
-import type { EngineErrorCode } from "./errors.js";
-import type { BatchId, LogId, LogIndex, NodeId, RequestId, Term } from "./ids.js";
-import type { MembershipConfiguration } from "./membership/configuration.js";
-import type { Envelope, InstallSnapshot, InstallSnapshotResponse, Message } from "./message.js";
+import type { EngineErrorCode } from "../base/errors.ts";
+import type { BatchId, LogId, LogIndex, NodeId, RequestId, Term } from "../base/ids.ts";
+import type { Entry, MembershipChange } from "./entry.ts";
+import type { MembershipConfiguration } from "./membership/configuration.ts";
+import type { Envelope, InstallSnapshot, InstallSnapshotResponse, Message } from "./message.ts";
 
 /**
  * State that must be durable before a node responds to any message (paper Figure 2). It includes

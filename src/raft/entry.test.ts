@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type Entry, entryBytes, NOOP } from "./entry.js";
-import { logIndex, nodeId, term } from "./ids.js";
+import { logIndex, nodeId, term } from "../base/ids.ts";
+import { type Entry, entryBytes, NOOP } from "./entry.ts";
 
 const entryWith = (payload: Entry["payload"]): Entry => ({
   index: logIndex(1),

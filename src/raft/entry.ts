@@ -1,4 +1,4 @@
-import type { LogIndex, NodeId, Term } from "./ids.js";
+import type { LogIndex, NodeId, Term } from "../base/ids.ts";
 
 /** An immutable log entry. The command bytes belong to the log and must not be modified. */
 export interface Entry {

@@ -1,5 +1,5 @@
-import type { Entry } from "./entry.js";
-import type { LogId, LogIndex, NodeId, Term } from "./ids.js";
+import type { LogId, LogIndex, NodeId, Term } from "../base/ids.ts";
+import type { Entry } from "./entry.ts";
 
 /** A message and its recipient. The sender is the node whose effects contain it. */
 export interface Envelope {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { isEngineError } from "./errors.js";
-import { RAFT_DEFAULTS, type RaftOptionsInput, resolveRaftOptions } from "./options.js";
+import { isEngineError } from "../base/errors.ts";
+import { RAFT_DEFAULTS, type RaftOptionsInput, resolveRaftOptions } from "./options.ts";
 
 function problemsOf(input: object): string {
   try {

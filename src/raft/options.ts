@@ -1,4 +1,4 @@
-import { EngineError } from "./errors.js";
+import { EngineError } from "../base/errors.ts";
 
 /** Settings of one Raft node. Times are in milliseconds and sizes in bytes. */
 export interface RaftOptions {

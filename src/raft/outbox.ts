@@ -1,3 +1,5 @@
+import type { BatchId, LogId, NodeId } from "../base/ids.ts";
+import { invariant } from "../base/invariant.ts";
 import type {
   Effects,
   HardState,
@@ -5,12 +7,10 @@ import type {
   Reply,
   RoleChange,
   SnapshotWork,
-} from "./effects.js";
-import type { Entry } from "./entry.js";
-import type { BatchId, LogId, NodeId } from "./ids.js";
-import { invariant } from "./invariant.js";
-import type { MembershipConfiguration } from "./membership/configuration.js";
-import type { Envelope } from "./message.js";
+} from "./effects.ts";
+import type { Entry } from "./entry.ts";
+import type { MembershipConfiguration } from "./membership/configuration.ts";
+import type { Envelope } from "./message.ts";
 
 const none: readonly never[] = Object.freeze([]);
 

@@ -1,9 +1,16 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode, setupOf } from "../test/support/driven-node.js";
-import { appendAnswer, appendEntries, at, entries, id, matched } from "../test/support/messages.js";
-import type { Term } from "./ids.js";
-import { InvariantViolation } from "./invariant.js";
-import { RaftNode } from "./raft-node.js";
+import { arrangeLeader, DrivenNode, setupOf } from "../../test/raft/support/driven-node.ts";
+import {
+  appendAnswer,
+  appendEntries,
+  at,
+  entries,
+  id,
+  matched,
+} from "../../test/raft/support/messages.ts";
+import type { Term } from "../base/ids.ts";
+import { InvariantViolation } from "../base/invariant.ts";
+import { RaftNode } from "./raft-node.ts";
 
 describe("RaftNode", () => {
   it("produces the same effects for the same setup and inputs", () => {

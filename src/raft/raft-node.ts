@@ -1,37 +1,37 @@
-import type { Effects, Input } from "./effects.js";
-import { onAbstain } from "./handlers/abstain.js";
-import { onAppendEntries } from "./handlers/append-entries.js";
-import { onAppendEntriesResponse } from "./handlers/append-entries-response.js";
-import { onApplied } from "./handlers/applied.js";
-import { onChangeMembership } from "./handlers/change-membership.js";
-import { onCompact } from "./handlers/compact.js";
+import type { BatchId, LogIndex, NodeId, Term } from "../base/ids.ts";
+import { assertNever, invariant } from "../base/invariant.ts";
+import type { Effects, Input } from "./effects.ts";
+import { onAbstain } from "./handlers/abstain.ts";
+import { onAppendEntries } from "./handlers/append-entries.ts";
+import { onAppendEntriesResponse } from "./handlers/append-entries-response.ts";
+import { onApplied } from "./handlers/applied.ts";
+import { onChangeMembership } from "./handlers/change-membership.ts";
+import { onCompact } from "./handlers/compact.ts";
 import {
   onInstallSnapshot,
   onInstallSnapshotResponse,
   onSnapshotProgress,
   onSnapshotReceived,
-} from "./handlers/install-snapshot.js";
-import { onLogRead } from "./handlers/log-read.js";
-import { onPersisted } from "./handlers/persisted.js";
-import { onPropose } from "./handlers/propose.js";
-import { onRead, onReadIndex, onReadIndexResponse } from "./handlers/read.js";
-import { onPreVote, onRequestVote } from "./handlers/request-vote.js";
-import { onSnapshotSent } from "./handlers/snapshot-sent.js";
-import { onTick } from "./handlers/tick.js";
-import { onTimeoutNow, onTransfer } from "./handlers/transfer.js";
-import { onUnreachable } from "./handlers/unreachable.js";
-import { onPreVoteResponse, onRequestVoteResponse } from "./handlers/vote-responses.js";
-import type { BatchId, LogIndex, NodeId, Term } from "./ids.js";
-import { assertNever, invariant } from "./invariant.js";
-import type { MembershipConfiguration } from "./membership/configuration.js";
-import { readyLearners } from "./membership/lead-membership.js";
-import type { Promotion } from "./membership/promotion.js";
-import type { Message } from "./message.js";
-import type { ReplicationState } from "./progress/progress.js";
-import { leaseUntilMs } from "./reads/lease.js";
-import { type RaftNodeSetup, RaftState } from "./state.js";
-import { type RaftStatus, statusOf } from "./status.js";
-import { tickDueMs } from "./tick-due.js";
+} from "./handlers/install-snapshot.ts";
+import { onLogRead } from "./handlers/log-read.ts";
+import { onPersisted } from "./handlers/persisted.ts";
+import { onPropose } from "./handlers/propose.ts";
+import { onRead, onReadIndex, onReadIndexResponse } from "./handlers/read.ts";
+import { onPreVote, onRequestVote } from "./handlers/request-vote.ts";
+import { onSnapshotSent } from "./handlers/snapshot-sent.ts";
+import { onTick } from "./handlers/tick.ts";
+import { onTimeoutNow, onTransfer } from "./handlers/transfer.ts";
+import { onUnreachable } from "./handlers/unreachable.ts";
+import { onPreVoteResponse, onRequestVoteResponse } from "./handlers/vote-responses.ts";
+import type { MembershipConfiguration } from "./membership/configuration.ts";
+import { readyLearners } from "./membership/lead-membership.ts";
+import type { Promotion } from "./membership/promotion.ts";
+import type { Message } from "./message.ts";
+import type { ReplicationState } from "./progress/progress.ts";
+import { leaseUntilMs } from "./reads/lease.ts";
+import { type RaftNodeSetup, RaftState } from "./state.ts";
+import { type RaftStatus, statusOf } from "./status.ts";
+import { tickDueMs } from "./tick-due.ts";
 
 /**
  * A Raft node as a pure state machine: each `step` takes one input and returns the effects to

@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { arrangeCandidate, arrangeLeader, DrivenNode } from "../test/support/driven-node.js";
+import {
+  arrangeCandidate,
+  arrangeLeader,
+  DrivenNode,
+} from "../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -10,8 +14,8 @@ import {
   matched,
   noop,
   voteAnswer,
-} from "../test/support/messages.js";
-import { type Entry, entryBytes } from "./entry.js";
+} from "../../test/raft/support/messages.ts";
+import { type Entry, entryBytes } from "./entry.ts";
 
 describe("replication", () => {
   it("starts a term by sending its noop to each peer in one request", () => {

@@ -1,11 +1,10 @@
-import type { Entry } from "./entry.js";
-import { entryBytes } from "./entry.js";
-import type { LogId, LogIndex, NodeId } from "./ids.js";
-import { invariant } from "./invariant.js";
-import type { Progress } from "./progress/progress.js";
-import { quorumValue } from "./quorum/voter-sets.js";
-import type { LeaderRole } from "./role.js";
-import type { RaftState } from "./state.js";
+import type { LogId, LogIndex, NodeId } from "../base/ids.ts";
+import { invariant } from "../base/invariant.ts";
+import { type Entry, entryBytes } from "./entry.ts";
+import type { Progress } from "./progress/progress.ts";
+import { quorumValue } from "./quorum/voter-sets.ts";
+import type { LeaderRole } from "./role.ts";
+import type { RaftState } from "./state.ts";
 
 /**
  * Maximum bytes per log read. Each read is decoded and sent in its own event-loop iteration, and

@@ -1,7 +1,7 @@
-import type { LogIndex, NodeId, RequestId, Term } from "./ids.js";
-import type { Progress } from "./progress/progress.js";
-import type { ReadQueue } from "./reads/read-queue.js";
-import type { Rounds } from "./reads/rounds.js";
+import type { LogIndex, NodeId, RequestId, Term } from "../base/ids.ts";
+import type { Progress } from "./progress/progress.ts";
+import type { ReadQueue } from "./reads/read-queue.ts";
+import type { Rounds } from "./reads/rounds.ts";
 
 /** A node's role and role-specific state (paper Figure 4). Only `transitions.ts` assigns it. */
 export type Role = FollowerRole | PreCandidateRole | CandidateRole | LeaderRole;

@@ -1,4 +1,4 @@
-import type { DirectoryStart } from "./ports/storage-engine.js";
+import type { DirectoryStart } from "./ports/storage-engine.ts";
 
 /** How many hexadecimal digits of each earlier incarnation's nonce are kept. */
 const digits = 6;

@@ -1,5 +1,3 @@
-import type { HardState, RefusalCode } from "./effects.js";
-import type { Entry } from "./entry.js";
 import {
   type BatchId,
   compareLogIds,
@@ -9,20 +7,22 @@ import {
   type NodeId,
   type RequestId,
   type Term,
-} from "./ids.js";
-import { invariant } from "./invariant.js";
-import { Durability } from "./log/durability.js";
-import { RaftLog } from "./log/raft-log.js";
-import type { MembershipConfiguration } from "./membership/configuration.js";
-import { ConfigurationLog } from "./membership/configuration-log.js";
-import type { Promotion } from "./membership/promotion.js";
-import type { Message } from "./message.js";
-import type { RaftOptions } from "./options.js";
-import { Outbox } from "./outbox.js";
-import type { Random } from "./ports/random.js";
-import { isLoneVoter, isVoter, type VoterSets, voterSetsOf } from "./quorum/voter-sets.js";
-import { ForwardedReads } from "./reads/forwarded-reads.js";
-import type { Role, Transfer } from "./role.js";
+} from "../base/ids.ts";
+import { invariant } from "../base/invariant.ts";
+import type { Random } from "../base/ports/random.ts";
+import type { HardState, RefusalCode } from "./effects.ts";
+import type { Entry } from "./entry.ts";
+import { Durability } from "./log/durability.ts";
+import { RaftLog } from "./log/raft-log.ts";
+import type { MembershipConfiguration } from "./membership/configuration.ts";
+import { ConfigurationLog } from "./membership/configuration-log.ts";
+import type { Promotion } from "./membership/promotion.ts";
+import type { Message } from "./message.ts";
+import type { RaftOptions } from "./options.ts";
+import { Outbox } from "./outbox.ts";
+import { isLoneVoter, isVoter, type VoterSets, voterSetsOf } from "./quorum/voter-sets.ts";
+import { ForwardedReads } from "./reads/forwarded-reads.ts";
+import type { Role, Transfer } from "./role.ts";
 
 /** Cache limit for entries that every member already has. Enough for a few hundred puts. */
 const newestBytesMax = 1024 * 1024;

@@ -1,10 +1,10 @@
-import type { RoleKind } from "./effects.js";
-import type { LogId, LogIndex, NodeId, Term } from "./ids.js";
-import type { MembershipConfiguration } from "./membership/configuration.js";
-import type { Progress, ReplicationState } from "./progress/progress.js";
-import { majorityOf } from "./quorum/majority.js";
-import type { LeaderRole } from "./role.js";
-import type { RaftState } from "./state.js";
+import type { LogId, LogIndex, NodeId, Term } from "../base/ids.ts";
+import type { RoleKind } from "./effects.ts";
+import type { MembershipConfiguration } from "./membership/configuration.ts";
+import type { Progress, ReplicationState } from "./progress/progress.ts";
+import { majorityOf } from "./quorum/majority.ts";
+import type { LeaderRole } from "./role.ts";
+import type { RaftState } from "./state.ts";
 
 /** A point-in-time copy of a node's state, for display, metrics and checks. */
 export interface RaftStatus {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../test/support/driven-node.js";
-import { appendAnswer, change, matched } from "../test/support/messages.js";
+import { arrangeLeader, DrivenNode } from "../../test/raft/support/driven-node.ts";
+import { appendAnswer, change, matched } from "../../test/raft/support/messages.ts";
 
 const never = Number.POSITIVE_INFINITY;
 

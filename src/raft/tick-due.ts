@@ -1,7 +1,7 @@
-import { quorumValue } from "./quorum/voter-sets.js";
-import { awaitsNarrowRound } from "./reads/read-rounds.js";
-import type { LeaderRole } from "./role.js";
-import type { RaftState } from "./state.js";
+import { quorumValue } from "./quorum/voter-sets.ts";
+import { awaitsNarrowRound } from "./reads/read-rounds.ts";
+import type { LeaderRole } from "./role.ts";
+import type { RaftState } from "./state.ts";
 
 /**
  * Returns when the next tick has work to do, unless another input changes that. A value up to

@@ -1,14 +1,14 @@
-import type { RoleChange, RoleChangeCause } from "./effects.js";
-import { type Entry, entryBytes, NOOP } from "./entry.js";
-import type { LogIndex, NodeId, Term } from "./ids.js";
-import { invariant } from "./invariant.js";
-import { Progress } from "./progress/progress.js";
-import { allVoters, quorumVote } from "./quorum/voter-sets.js";
-import { ReadQueue } from "./reads/read-queue.js";
-import { Rounds } from "./reads/rounds.js";
-import { replicateToAll } from "./replication.js";
-import type { LeaderRole, Role } from "./role.js";
-import type { RaftState } from "./state.js";
+import type { LogIndex, NodeId, Term } from "../base/ids.ts";
+import { invariant } from "../base/invariant.ts";
+import type { RoleChange, RoleChangeCause } from "./effects.ts";
+import { type Entry, entryBytes, NOOP } from "./entry.ts";
+import { Progress } from "./progress/progress.ts";
+import { allVoters, quorumVote } from "./quorum/voter-sets.ts";
+import { ReadQueue } from "./reads/read-queue.ts";
+import { Rounds } from "./reads/rounds.ts";
+import { replicateToAll } from "./replication.ts";
+import type { LeaderRole, Role } from "./role.ts";
+import type { RaftState } from "./state.ts";
 
 /** Adopts a higher term. It is persisted before any dependent message is sent (paper §5.1). */
 export function adoptTerm(node: RaftState, term: Term, reason: string): void {

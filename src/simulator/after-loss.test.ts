@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import type { Cluster } from "./cluster/cluster.js";
-import { Run } from "./run.js";
-import { runPlan } from "./run-plan.js";
-import { drawDirectoryPlan } from "./swarm/directory-plan.js";
-import { MessageGate } from "./testing/message-gate.js";
-import { quietPlan } from "./testing/script.js";
+import type { Cluster } from "./cluster/cluster.ts";
+import { Run } from "./run.ts";
+import { runPlan } from "./run-plan.ts";
+import { drawDirectoryPlan } from "./swarm/directory-plan.ts";
+import { MessageGate } from "./testing/message-gate.ts";
+import { quietPlan } from "./testing/script.ts";
 
 /** Reports `rules` in a healthy cluster that has used an unsafe copy, and returns the rule that fails. */
 async function verdict(rules: readonly string[], plant?: (cluster: Cluster) => void) {

@@ -1,8 +1,8 @@
-import { DIVERGENCE_RULE } from "./checkers/no-silent-divergence.js";
-import { isQuorumOf } from "./checkers/roster.js";
-import type { Cluster } from "./cluster/cluster.js";
-import type { SimulatedNode } from "./cluster/simulated-node.js";
-import type { FaultInjector } from "./swarm/inject-faults.js";
+import { DIVERGENCE_RULE } from "./checkers/no-silent-divergence.ts";
+import { isQuorumOf } from "./checkers/roster.ts";
+import type { Cluster } from "./cluster/cluster.ts";
+import type { SimulatedNode } from "./cluster/simulated-node.ts";
+import type { FaultInjector } from "./swarm/inject-faults.ts";
 
 /** Time for the members to reconnect, elect a leader and exchange their reports. */
 const settleTimeouts = 30;

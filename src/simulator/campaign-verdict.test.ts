@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { findNondeterminism, neverReached } from "./campaign-verdict.js";
-import { Coverage } from "./cluster/coverage.js";
+import { findNondeterminism, neverReached } from "./campaign-verdict.ts";
+import { Coverage } from "./cluster/coverage.ts";
 
 describe("neverReached", () => {
   const coverage = new Coverage();

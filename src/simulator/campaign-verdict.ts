@@ -1,5 +1,5 @@
-import type { SeedOutcome } from "./campaign.js";
-import type { Coverage } from "./cluster/coverage.js";
+import type { SeedOutcome } from "./campaign.ts";
+import type { Coverage } from "./cluster/coverage.ts";
 
 /** With fewer seeds, a rare branch may be missed by luck. */
 const coverageSeedsMin = 200;

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { runCampaign } from "./campaign.js";
+import { runCampaign } from "./campaign.ts";
 
 it("runs every seed once, and at most 500 per process", async () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-campaign-"));

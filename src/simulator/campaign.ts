@@ -1,8 +1,8 @@
-import type { Violation } from "./checkers/witness.js";
-import { runPlan } from "./run-plan.js";
-import { runInWorkers, type SeedWork } from "./seed-workers.js";
-import { drawDirectoryPlan } from "./swarm/directory-plan.js";
-import { drawPlan } from "./swarm/draw-plan.js";
+import type { Violation } from "./checkers/witness.ts";
+import { runPlan } from "./run-plan.ts";
+import { runInWorkers, type SeedWork } from "./seed-workers.ts";
+import { drawDirectoryPlan } from "./swarm/directory-plan.ts";
+import { drawPlan } from "./swarm/draw-plan.ts";
 
 /** The plan generators, by `--focus` name. */
 export const PLANS = { all: drawPlan, directories: drawDirectoryPlan } as const;

@@ -2,9 +2,12 @@
 /** Command-line tool that checks a recorded history for linearizability. */
 import { readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { parseHistory } from "./checkers/history-file.js";
-import type { HistoryVerdict } from "./checkers/linearizability.js";
-import { checkHistory, LINEARIZABILITY_DEFAULTS } from "./checkers/linearizability.js";
+import { parseHistory } from "./checkers/history-file.ts";
+import {
+  checkHistory,
+  type HistoryVerdict,
+  LINEARIZABILITY_DEFAULTS,
+} from "./checkers/linearizability.ts";
 
 const usage = `Checks whether a recorded history is linearizable.
 

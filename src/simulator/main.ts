@@ -3,14 +3,14 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { type Focus, PLANS, runCampaign, runSeed, type SeedOutcome } from "./campaign.js";
-import { findNondeterminism, neverReached } from "./campaign-verdict.js";
-import { Coverage } from "./cluster/coverage.js";
-import { failureReport, planSummary } from "./report.js";
-import { runPlan } from "./run-plan.js";
-import { serveSeeds } from "./seed-workers.js";
-import type { Plan } from "./swarm/plan.js";
-import { shrinkPlan } from "./swarm/shrink-plan.js";
+import { type Focus, PLANS, runCampaign, runSeed, type SeedOutcome } from "./campaign.ts";
+import { findNondeterminism, neverReached } from "./campaign-verdict.ts";
+import { Coverage } from "./cluster/coverage.ts";
+import { failureReport, planSummary } from "./report.ts";
+import { runPlan } from "./run-plan.ts";
+import { serveSeeds } from "./seed-workers.ts";
+import type { Plan } from "./swarm/plan.ts";
+import { shrinkPlan } from "./swarm/shrink-plan.ts";
 
 const usage = `Runs in-memory clusters under seeded random faults, and checks their invariants.
 

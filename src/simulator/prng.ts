@@ -1,4 +1,4 @@
-import type { Random } from "@d-engine/core";
+import type { Random } from "../base/ports/random.ts";
 
 /**
  * A seeded sfc32 generator with 128 bits of state, identical on every machine. `split` gives each

@@ -1,5 +1,5 @@
-import type { RunResult } from "./run-plan.js";
-import type { Plan } from "./swarm/plan.js";
+import type { RunResult } from "./run-plan.ts";
+import type { Plan } from "./swarm/plan.ts";
 
 /** Formats a failed run: the violated rule, the plan and the last events. */
 export function failureReport(result: RunResult): string {

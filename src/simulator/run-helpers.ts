@@ -1,5 +1,5 @@
-import { type HistoryOperation, isAcknowledgedWrite } from "./checkers/history.js";
-import type { BrokenNode, Plan } from "./swarm/plan.js";
+import { type HistoryOperation, isAcknowledgedWrite } from "./checkers/history.ts";
+import type { BrokenNode, Plan } from "./swarm/plan.ts";
 
 /** Splits a `rule: message` string. */
 export function ruleOf(finding: string): [rule: string, message: string] {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { type RunResult, runPlan } from "./run-plan.js";
-import { drawDirectoryPlan } from "./swarm/directory-plan.js";
-import { drawPlan } from "./swarm/draw-plan.js";
-import type { Plan } from "./swarm/plan.js";
+import { type RunResult, runPlan } from "./run-plan.ts";
+import { drawDirectoryPlan } from "./swarm/directory-plan.ts";
+import { drawPlan } from "./swarm/draw-plan.ts";
+import type { Plan } from "./swarm/plan.ts";
 
 const planOf = (seed: number) => drawPlan(seed, { faultyMs: 3_000 });
 const results = new Map<number, Promise<RunResult>>();

@@ -1,7 +1,7 @@
-import type { HistoryCounts } from "./checkers/linearizability.js";
-import type { Violation } from "./checkers/witness.js";
-import { Run } from "./run.js";
-import type { Plan } from "./swarm/plan.js";
+import type { HistoryCounts } from "./checkers/linearizability.ts";
+import type { Violation } from "./checkers/witness.ts";
+import { Run } from "./run.ts";
+import type { Plan } from "./swarm/plan.ts";
 
 export interface RunResult {
   readonly plan: Plan;

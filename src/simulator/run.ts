@@ -1,4 +1,5 @@
-import { allVoters, type NodeId, voterSetsOf } from "@d-engine/core";
+import type { NodeId } from "../base/ids.ts";
+import { allVoters, voterSetsOf } from "../raft/quorum/voter-sets.ts";
 import {
   excuseLoss,
   findLagAfterLoss,
@@ -6,27 +7,27 @@ import {
   healAfterLoss,
   isLed,
   servingNodes,
-} from "./after-loss.js";
-import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.js";
-import type { HistoryOperation } from "./checkers/history.js";
-import { checkHistory, type HistoryCounts } from "./checkers/linearizability.js";
-import { refusalsAreFinal } from "./checkers/refusals-are-final.js";
-import { lostMembersReturn, replacedVotersReturn } from "./checkers/self-healing.js";
-import { unsettledMembers } from "./checkers/settled-membership.js";
-import { findStorm } from "./checkers/stability.js";
-import { expectUnusedFilesDeleted, findMiscountedFile } from "./checkers/stored-pages.js";
-import { Cluster } from "./cluster/cluster.js";
-import type { SimulatedNode } from "./cluster/simulated-node.js";
-import { Coordination } from "./coordination/coordination.js";
-import { brokenOf, isAnsweredEnough, ruleOf } from "./run-helpers.js";
-import { FaultInjector } from "./swarm/inject-faults.js";
-import { SMALL_SEGMENT_BYTES } from "./swarm/mixed-limits.js";
-import { SYNCS_PER_CHECKPOINT } from "./swarm/page-plan.js";
-import type { Plan } from "./swarm/plan.js";
-import { drawClients } from "./workload/draw-clients.js";
-import { EmbeddedCaller } from "./workload/embedded-caller.js";
-import { planLargeWrites, smallestLimitHolds } from "./workload/large-writes.js";
-import type { SimulatedClient } from "./workload/simulated-client.js";
+} from "./after-loss.ts";
+import { findLeftovers, findTimerLeak } from "./checkers/bounded-resources.ts";
+import type { HistoryOperation } from "./checkers/history.ts";
+import { checkHistory, type HistoryCounts } from "./checkers/linearizability.ts";
+import { refusalsAreFinal } from "./checkers/refusals-are-final.ts";
+import { lostMembersReturn, replacedVotersReturn } from "./checkers/self-healing.ts";
+import { unsettledMembers } from "./checkers/settled-membership.ts";
+import { findStorm } from "./checkers/stability.ts";
+import { expectUnusedFilesDeleted, findMiscountedFile } from "./checkers/stored-pages.ts";
+import { Cluster } from "./cluster/cluster.ts";
+import type { SimulatedNode } from "./cluster/simulated-node.ts";
+import { Coordination } from "./coordination/coordination.ts";
+import { brokenOf, isAnsweredEnough, ruleOf } from "./run-helpers.ts";
+import { FaultInjector } from "./swarm/inject-faults.ts";
+import { SMALL_SEGMENT_BYTES } from "./swarm/mixed-limits.ts";
+import { SYNCS_PER_CHECKPOINT } from "./swarm/page-plan.ts";
+import type { Plan } from "./swarm/plan.ts";
+import { drawClients } from "./workload/draw-clients.ts";
+import { EmbeddedCaller } from "./workload/embedded-caller.ts";
+import { planLargeWrites, smallestLimitHolds } from "./workload/large-writes.ts";
+import type { SimulatedClient } from "./workload/simulated-client.ts";
 
 /**
  * One run, split into phases so that scripts can act in between. `begin` starts the nodes and

@@ -1,4 +1,4 @@
-import type { Simulation } from "./simulation.js";
+import type { Simulation } from "./simulation.ts";
 
 const reportedEvents = 80;
 const reportedFaults = 200;

@@ -1,7 +1,8 @@
-import { nearest } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { type ClusterPlan, Prng } from "@d-engine/simulator";
-import { FAULT_CLASSES, type FaultClass } from "./faults/fault-class.js";
+import { EngineError } from "../base/errors.ts";
+import { nearest } from "../client/api/arguments/nearest.ts";
+import { Prng } from "../simulator/prng.ts";
+import type { ClusterPlan } from "../simulator/swarm/plan.ts";
+import { FAULT_CLASSES, type FaultClass } from "./faults/fault-class.ts";
 
 /** Options for a simulation. The same options, including the seed, always produce the same run. */
 export interface SimulationOptions {

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { simulate } from "./simulate.js";
-import { forEachSeed, simulateSeeds } from "./simulate-seeds.js";
-import { SimulationError } from "./simulation-error.js";
+import { simulate } from "./simulate.ts";
+import { forEachSeed, simulateSeeds } from "./simulate-seeds.ts";
+import { SimulationError } from "./simulation-error.ts";
 
 beforeEach(() => void vi.stubEnv("D_ENGINE_SEED", undefined));
 afterEach(() => vi.unstubAllEnvs());

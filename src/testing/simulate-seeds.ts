@@ -1,8 +1,9 @@
-import { declareCall, isFunction, isObject } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { type SimulatedTest, type SimulateOptions, simulate } from "./simulate.js";
-import { SimulationError } from "./simulation-error.js";
-import type { SimulationResult } from "./simulation-result.js";
+import { EngineError } from "../base/errors.ts";
+import { isFunction, isObject } from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { type SimulatedTest, type SimulateOptions, simulate } from "./simulate.ts";
+import { SimulationError } from "./simulation-error.ts";
+import type { SimulationResult } from "./simulation-result.ts";
 
 /** A range of seeds to run in order. */
 export interface SeedRange {

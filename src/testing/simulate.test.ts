@@ -1,9 +1,9 @@
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { FAULT_CLASSES } from "./faults/fault-class.js";
-import { type SimulatedTest, simulate } from "./simulate.js";
-import type { SimulatedCluster } from "./simulated-cluster.js";
-import { SimulationError } from "./simulation-error.js";
+import { isEngineError } from "../base/errors.ts";
+import { FAULT_CLASSES } from "./faults/fault-class.ts";
+import { type SimulatedTest, simulate } from "./simulate.ts";
+import type { SimulatedCluster } from "./simulated-cluster.ts";
+import { SimulationError } from "./simulation-error.ts";
 
 /** Writes for a while and tolerates engine errors, as a real application would. */
 const writeForAWhile: SimulatedTest = async (cluster) => {

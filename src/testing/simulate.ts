@@ -1,10 +1,11 @@
-import { declareCall, isFunction, isObject } from "@d-engine/client/internal";
-import { ObservedStore } from "@d-engine/simulator";
-import { resolveSimulation, type SimulationOptions } from "./simulate-options.js";
-import { SimulatedCluster } from "./simulated-cluster.js";
-import { Simulation } from "./simulation.js";
-import type { SimulationResult } from "./simulation-result.js";
-import { withVirtualGlobals } from "./virtual-globals.js";
+import { isFunction, isObject } from "../client/api/arguments/checks.ts";
+import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { ObservedStore } from "../simulator/cluster/observed-store.ts";
+import { resolveSimulation, type SimulationOptions } from "./simulate-options.ts";
+import { SimulatedCluster } from "./simulated-cluster.ts";
+import { Simulation } from "./simulation.ts";
+import type { SimulationResult } from "./simulation-result.ts";
+import { withVirtualGlobals } from "./virtual-globals.ts";
 
 /** The body of a simulated test, which may be async. It fails by throwing or rejecting. */
 export type SimulatedTest = (cluster: SimulatedCluster) => unknown;

@@ -1,4 +1,4 @@
-import { WorldClock } from "@d-engine/simulator";
+import { WorldClock } from "../simulator/world/world-clock.ts";
 
 /**
  * A virtual clock for the code under test. Time does not advance while code runs or promises settle,

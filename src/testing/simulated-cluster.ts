@@ -1,10 +1,14 @@
-import type { ConnectOptions, RemoteClient } from "@d-engine/client";
-import { connectLazilyOver } from "@d-engine/client/internal";
-import { EngineError, type RoleKind } from "@d-engine/core";
-import { type Prng, type SimulatedNode, SimulatedTransport } from "@d-engine/simulator";
-import type { FaultCounts, FaultNow } from "./faults/faults.js";
-import { SimulatedClock } from "./simulated-clock.js";
-import type { Simulation } from "./simulation.js";
+import { EngineError } from "../base/errors.ts";
+import type { ConnectOptions } from "../client/connections/connect-options.ts";
+import { connectLazilyOver } from "../client/remote/connect.ts";
+import type { RemoteClient } from "../client/remote/remote-client.ts";
+import type { RoleKind } from "../raft/effects.ts";
+import { SimulatedTransport } from "../simulator/client/simulated-transport.ts";
+import type { SimulatedNode } from "../simulator/cluster/simulated-node.ts";
+import type { Prng } from "../simulator/prng.ts";
+import type { FaultCounts, FaultNow } from "./faults/faults.ts";
+import { SimulatedClock } from "./simulated-clock.ts";
+import type { Simulation } from "./simulation.ts";
 
 /** A node id (starting from 1), the current leader, or any running follower. */
 export type NodeTarget = number | "leader" | "follower";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { simulate } from "./simulate.js";
+import { simulate } from "./simulate.ts";
 
 describe("a simulated cluster with watches, leases and transactions", () => {
   it("continues a watch across a leader crash without gaps or duplicates", async () => {

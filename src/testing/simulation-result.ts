@@ -1,4 +1,4 @@
-import type { FaultCounts } from "./faults/faults.js";
+import type { FaultCounts } from "./faults/faults.ts";
 
 /** Statistics of a successful simulation. */
 export interface SimulationResult {

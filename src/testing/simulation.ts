@@ -1,9 +1,12 @@
-import { Cluster, type ClusterPlan, type CreateMachine, Prng } from "@d-engine/simulator";
-import { Faults } from "./faults/faults.js";
-import { failureReport } from "./report.js";
-import type { ResolvedSimulation } from "./simulate-options.js";
-import { SimulationError } from "./simulation-error.js";
-import type { SimulationResult } from "./simulation-result.js";
+import { Cluster } from "../simulator/cluster/cluster.ts";
+import type { CreateMachine } from "../simulator/cluster/node-setup.ts";
+import { Prng } from "../simulator/prng.ts";
+import type { ClusterPlan } from "../simulator/swarm/plan.ts";
+import { Faults } from "./faults/faults.ts";
+import { failureReport } from "./report.ts";
+import type { ResolvedSimulation } from "./simulate-options.ts";
+import { SimulationError } from "./simulation-error.ts";
+import type { SimulationResult } from "./simulation-result.ts";
 
 type Outcome =
   { readonly kind: "pending" | "done" } | { readonly kind: "failed"; readonly error: unknown };

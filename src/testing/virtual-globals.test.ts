@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setImmediate as realTurn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { simulate } from "./simulate.js";
+import { simulate } from "./simulate.ts";
 
 const sleep = (delayMs: number) => new Promise((resolve) => setTimeout(resolve, delayMs));
 const oneHourMs = 3_600_000;

@@ -2,10 +2,12 @@ import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { syncBuiltinESMExports } from "node:module";
 import timers from "node:timers";
 import timerPromises from "node:timers/promises";
-import { ownStorages } from "@d-engine/client/internal";
-import { EngineError, type Random, type Timer } from "@d-engine/core";
-import type { SimulatedClock } from "./simulated-clock.js";
-import { delayOf, virtualTimerPromises } from "./virtual-timer-promises.js";
+import { EngineError } from "../base/errors.ts";
+import type { Timer } from "../base/ports/clock.ts";
+import type { Random } from "../base/ports/random.ts";
+import { ownStorages } from "../client/api/clean-context.ts";
+import type { SimulatedClock } from "./simulated-clock.ts";
+import { delayOf, virtualTimerPromises } from "./virtual-timer-promises.ts";
 
 type Callback = (...args: unknown[]) => void;
 

@@ -1,6 +1,6 @@
 import type { TimerOptions } from "node:timers";
-import { sleep } from "@d-engine/core";
-import type { SimulatedClock } from "./simulated-clock.js";
+import { sleep } from "../base/timing/sleep.ts";
+import type { SimulatedClock } from "./simulated-clock.ts";
 
 const delayMsMax = 2 ** 31 - 1;
 

@@ -1,5 +1,3 @@
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
 import {
   FlowProducer,
   type Processor,
@@ -9,10 +7,16 @@ import {
   type WorkerOptions,
 } from "bullmq";
 import { onTestFinished, vi } from "vitest";
-import { clientStore } from "../../console/src/store/client-store.js";
-import { StoreClient } from "../../console/src/store/store-client.js";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
-import { bullmqBackend, inspectQueue, type QueueInspector } from "../src/bullmq/index.js";
+import {
+  bullmqBackend,
+  inspectQueue,
+  type QueueInspector,
+} from "../../src/adapters/bullmq/index.ts";
+import { EngineError } from "../../src/base/errors.ts";
+import type { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import { clientStore } from "../../src/console/store/client-store.ts";
+import { StoreClient } from "../../src/console/store/store-client.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
 
 const connection = {};
 const readingCalls: readonly unknown[] = [

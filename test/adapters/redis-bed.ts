@@ -1,8 +1,8 @@
-import type { EngineClient, TxnResult } from "@d-engine/client";
-import type { TxnParts } from "@d-engine/client/internal";
 import { expect, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
-import { redisClass } from "../src/ioredis/index.js";
+import { redisClass } from "../../src/adapters/ioredis/index.ts";
+import type { TxnParts } from "../../src/client/api/kv/txn-steps.ts";
+import type { EngineClient, TxnResult } from "../../src/client/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
 
 /** Runs in place of a commit. `commit` sends the transaction, and `claim` asks for a turn. */
 type Interceptor = (commit: () => Promise<TxnResult>, claim: unknown) => Promise<TxnResult>;

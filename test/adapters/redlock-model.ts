@@ -1,4 +1,4 @@
-import { ExecutionError, ResourceLockedError } from "../src/redlock/index.js";
+import { ExecutionError, ResourceLockedError } from "../../src/adapters/redlock/index.ts";
 
 export interface ModelLock {
   expiration: number;

@@ -1,16 +1,16 @@
 import { createServer } from "node:http";
-import { ChannelPort } from "@d-engine/client/internal";
-import { channel } from "@d-engine/coordination";
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { Server } from "socket.io";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
-import { createAdapter, type SocketAdapterOptions } from "../src/socket.io/index.js";
-import { decodeMessage, encodeMessage } from "../src/socket.io/message-codec.js";
-import { MessageParts } from "../src/socket.io/message-parts.js";
-import { collectWarnings } from "./differential.js";
-import { testEngine } from "./test-engine.js";
+import { createAdapter, type SocketAdapterOptions } from "../../src/adapters/socket.io/index.ts";
+import { decodeMessage, encodeMessage } from "../../src/adapters/socket.io/message-codec.ts";
+import { MessageParts } from "../../src/adapters/socket.io/message-parts.ts";
+import { EngineError } from "../../src/base/errors.ts";
+import { ChannelPort } from "../../src/client/api/channels/channel-port.ts";
+import { channel } from "../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { collectWarnings } from "./differential.ts";
+import { testEngine } from "./test-engine.ts";
 
 const { client, newPrefix } = await testEngine();
 const mib = 1024 * 1024;

@@ -1,7 +1,7 @@
-import type { EngineClient, TxnStep } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { afterAll } from "vitest";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import type { EngineClient, TxnStep } from "../../src/client/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
 
 export interface TestEngine {
   readonly client: EngineClient;

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from "node:http";
 import { buffer } from "node:stream/consumers";
-import { freePort } from "@d-engine/harness";
 import { onTestFinished } from "vitest";
+import { freePort } from "../../tools/harness/index.ts";
 
 export interface SeenRequest {
   readonly method: string;

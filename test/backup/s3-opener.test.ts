@@ -3,11 +3,11 @@ import type { ServerResponse } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { ResolvedBackupSettings } from "../src/targets/backup-settings.js";
-import { targetOpener } from "../src/targets/open-target.js";
-import { loopbackService, refuse, type SeenRequest } from "./loopback-service.js";
+import type { ResolvedBackupSettings } from "../../src/member/backup/targets/backup-settings.ts";
+import { targetOpener } from "../../src/member/backup/targets/open-target.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { loopbackService, refuse, type SeenRequest } from "./loopback-service.ts";
 
 type Respond = (request: SeenRequest, response: ServerResponse) => unknown;
 

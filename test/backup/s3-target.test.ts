@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from "node:http";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { freePort } from "@d-engine/harness";
-import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { openTarget } from "../src/targets/open-target.js";
+import { openTarget } from "../../src/member/backup/targets/open-target.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 type Reply = (response: ServerResponse) => void;
 

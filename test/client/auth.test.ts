@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import { inspect } from "node:util";
-import { connect, type WatchEvent } from "@d-engine/client";
-import type { AuthCommand } from "@d-engine/codec";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { Attempts } from "../../server/src/auth/attempts.js";
-import { hashPassword } from "../../server/src/auth/password.js";
-import { newLongLivedToken } from "../../server/src/auth/token.js";
-import { startGrpcServer } from "../../server/src/services/grpc-server.js";
-import { addUsers, authChange, type GivenChange } from "../../server/test/auth-changes.js";
-import { type KvServer, startKvServer } from "./kv-server.js";
+import { connect, type WatchEvent } from "../../src/client/index.ts";
+import { Attempts } from "../../src/member/server/auth/attempts.ts";
+import { hashPassword } from "../../src/member/server/auth/password.ts";
+import { newLongLivedToken } from "../../src/member/server/auth/token.ts";
+import { startGrpcServer } from "../../src/member/server/services/grpc-server.ts";
+import type { AuthCommand } from "../../src/wire/codec/kv-command.ts";
+import { addUsers, authChange, type GivenChange } from "../server/auth-changes.ts";
+import { type KvServer, startKvServer } from "./kv-server.ts";
 
 const password = "correct horse";
 

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from "vitest";
-import { resolved } from "../../node/src/driver/testing/outcome.js";
-import { startCluster } from "../../node/src/driver/testing/start-kv-node.js";
-import { connectLazilyOver } from "../src/remote/connect.js";
-import { NodeTransport } from "./node-transport.js";
+import { connectLazilyOver } from "../../src/client/remote/connect.ts";
+import { resolved } from "../../src/member/node/driver/testing/outcome.ts";
+import { startCluster } from "../../src/member/node/driver/testing/start-kv-node.ts";
+import { NodeTransport } from "./node-transport.ts";
 
 const addresses = ["a:1", "b:2", "c:3"];
 

@@ -1,7 +1,8 @@
-import { endOfHeaders, HeaderList } from "@d-engine/rpc/http2";
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
-import { failureOfStatus } from "../src/protocol/call-failure.js";
+import { failureOfStatus } from "../../src/client/protocol/call-failure.ts";
+import { endOfHeaders } from "../../src/wire/rpc/client/call-result.ts";
+import { HeaderList } from "../../src/wire/rpc/http2/header-list.ts";
 
 function failed(code: status, details: string): ServiceError {
   return Object.assign(new Error(details), { code, details, metadata: new Metadata() });

@@ -1,17 +1,18 @@
-import type { SessionMark, WriteCommand } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedClient } from "../../node/src/clients/embedded-client.js";
-import { ForwardingClient } from "../../node/src/clients/forwarding-client.js";
-import { follow, outcomeOf, resolved } from "../../node/src/driver/testing/outcome.js";
+import { EngineError } from "../../src/base/errors.ts";
+import type { ClientSession, RemoteClient } from "../../src/client/index.ts";
+import { connectLazilyOver } from "../../src/client/remote/connect.ts";
+import { EmbeddedClient } from "../../src/member/node/clients/embedded-client.ts";
+import { ForwardingClient } from "../../src/member/node/clients/forwarding-client.ts";
+import { follow, outcomeOf, resolved } from "../../src/member/node/driver/testing/outcome.ts";
 import {
   type Cluster,
   type RunningKvNode,
   startCluster,
-} from "../../node/src/driver/testing/start-kv-node.js";
-import type { ClientSession, RemoteClient } from "../src/index.js";
-import { connectLazilyOver } from "../src/remote/connect.js";
-import { type Fate, NodeTransport } from "./node-transport.js";
+} from "../../src/member/node/driver/testing/start-kv-node.ts";
+import type { SessionMark } from "../../src/wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../src/wire/codec/write-command.ts";
+import { type Fate, NodeTransport } from "./node-transport.ts";
 
 /** Tests client sessions against three real nodes with a fake clock, disk and network. */
 

@@ -7,7 +7,7 @@ import {
   type TcpNetConnectOpts,
 } from "node:net";
 import { expect, it } from "vitest";
-import { ConnectAttempts } from "../src/legacy/connect-attempts.js";
+import { ConnectAttempts } from "../../src/client/legacy/connect-attempts.ts";
 
 const optionsAt = (place: object): { signal: AbortSignal } => {
   // Copy the options, as `net.connect` does.

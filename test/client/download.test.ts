@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import { admin, create, toBinary } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
 import { Server, ServerCredentials, type ServerWritableStream, status } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { ClusterAdmin } from "../src/api/admin/cluster-admin.js";
-import { connectAdmin } from "../src/remote/admin/remote-admin.js";
+import type { ClusterAdmin } from "../../src/client/api/admin/cluster-admin.ts";
+import { connectAdmin } from "../../src/client/remote/admin/remote-admin.ts";
+import { admin, create, toBinary } from "../../src/wire/proto/index.ts";
+import { pathOf } from "../../src/wire/rpc/method-path.ts";
 
 type Call = ServerWritableStream<Buffer, Buffer>;
 

@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
-import { CALL_STATUS } from "@d-engine/rpc";
 import { expect, it } from "vitest";
-import { startTestServer } from "../../server/test/test-server.js";
-import { channelSecurity } from "../src/legacy/channel-security.js";
-import { GrpcCalls } from "../src/legacy/grpc-calls.js";
+import { channelSecurity } from "../../src/client/legacy/channel-security.ts";
+import { GrpcCalls } from "../../src/client/legacy/grpc-calls.ts";
+import { CALL_STATUS } from "../../src/wire/rpc/call-status.ts";
+import { startTestServer } from "../server/test-server.ts";
 
 const session = "/d_engine.session.v1.SessionService/Session";
 const metadata = "/d_engine.server.cluster.ClusterManagementService/GetClusterMetadata";

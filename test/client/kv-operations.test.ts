@@ -1,25 +1,25 @@
-import {
-  type CommandResult,
-  decodeKvQuery,
-  decodeWriteCommand,
-  encodeCommandResult,
-  type KvPair,
-  type KvQuery,
-  type KvQueryResult,
-  type WriteCommand,
-} from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import type { KeyRange, RemoteClient } from "../src/index.js";
+import type { KeyRange, RemoteClient } from "../../src/client/index.ts";
 import type {
   TransportAnswer,
   TransportFailure,
   TransportMethod,
   TransportRequest,
   TransportRequestOf,
-} from "../src/protocol/client-transport.js";
-import { connectLazilyOver } from "../src/remote/connect.js";
-import { ScriptedStreams } from "./scripted-streams.js";
+} from "../../src/client/protocol/client-transport.ts";
+import { connectLazilyOver } from "../../src/client/remote/connect.ts";
+import { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
+import type {
+  CommandResult,
+  KvPair,
+  KvQuery,
+  KvQueryResult,
+} from "../../src/wire/codec/kv-command.ts";
+import { decodeKvQuery } from "../../src/wire/codec/kv-query-decoder.ts";
+import { encodeCommandResult } from "../../src/wire/codec/kv-result-encoder.ts";
+import type { WriteCommand } from "../../src/wire/codec/write-command.ts";
+import { decodeWriteCommand } from "../../src/wire/codec/write-command-decoder.ts";
+import { ScriptedStreams } from "./scripted-streams.ts";
 
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 const pair = (key: string, modRevision = 5): KvPair => ({

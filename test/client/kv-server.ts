@@ -1,13 +1,17 @@
-import type { StorageEngine } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import { KvStateMachine } from "@d-engine/kv";
-import { KvNode, kvStamps, resolveSettings, startNode } from "@d-engine/server";
-import { MemoryStorage, nodeClock } from "@d-engine/storage";
+import { KvNode } from "../../src/member/node/kv-node/kv-node.ts";
+import { kvStamps } from "../../src/member/node/kv-node/kv-stamps.ts";
 import {
   type GrpcServer,
   type GrpcServerOptions,
   startGrpcServer,
-} from "../../server/src/services/grpc-server.js";
+} from "../../src/member/server/services/grpc-server.ts";
+import { resolveSettings } from "../../src/member/server/settings/options.ts";
+import { startNode } from "../../src/member/server/start-node.ts";
+import type { StorageEngine } from "../../src/raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import { MemoryStorage } from "../../src/store/storage/memory/memory-storage.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** A real node with in-memory storage, served over gRPC on a local port. */
 export interface KvServer extends AsyncDisposable {

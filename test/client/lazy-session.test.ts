@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import type { CallOptions } from "../src/api/client-types.js";
-import type { ClientSession } from "../src/api/sessions/client-session.js";
-import { LazySession } from "../src/api/sessions/lazy-session.js";
+import { EngineError } from "../../src/base/errors.ts";
+import type { CallOptions } from "../../src/client/api/client-types.ts";
+import type { ClientSession } from "../../src/client/api/sessions/client-session.ts";
+import { LazySession } from "../../src/client/api/sessions/lazy-session.ts";
+import { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
 
 /** Each attempt to open the session fails with `code` after 30 seconds, unless the test opens it. */
 function arrange(code: EngineError["code"] = "OUTCOME_UNKNOWN") {

@@ -1,11 +1,11 @@
-import type { CommandResult, KvCommand, KvQueryResult } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow } from "../../node/src/driver/testing/outcome.js";
-import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { AbstractKvClient } from "../src/api/kv/abstract-kv-client.js";
-import type { KvOutcome } from "../src/api/kv/kv-port.js";
-import type { Lease, Watch } from "../src/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import type { KvOutcome } from "../../src/client/api/kv/kv-port.ts";
+import type { Lease, Watch } from "../../src/client/index.ts";
+import { follow } from "../../src/member/node/driver/testing/outcome.ts";
+import { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
+import type { CommandResult, KvCommand, KvQueryResult } from "../../src/wire/codec/kv-command.ts";
 
 /** A client with scripted responses. */
 class ScriptedClient extends AbstractKvClient {

@@ -1,8 +1,8 @@
-import { nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { sharedState } from "../../server/test/map-node.js";
-import { startTestServer } from "../../server/test/test-server.js";
-import { connectAdmin } from "../src/index.js";
+import { nodeId } from "../../src/base/ids.ts";
+import { connectAdmin } from "../../src/client/index.ts";
+import { sharedState } from "../server/map-node.ts";
+import { startTestServer } from "../server/test-server.ts";
 
 it("reports the leader's member list even if a follower is asked first", async () => {
   await using leading = await startTestServer();

@@ -1,10 +1,13 @@
-import { nodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { InboundStream } from "../src/connections/inbound-stream.js";
-import type { RemoteClient } from "../src/index.js";
-import type { ClientTransport, TransportStreamOptions } from "../src/protocol/client-transport.js";
-import { connectOver } from "../src/remote/connect.js";
+import { nodeId } from "../../src/base/ids.ts";
+import { InboundStream } from "../../src/client/connections/inbound-stream.ts";
+import type { RemoteClient } from "../../src/client/index.ts";
+import type {
+  ClientTransport,
+  TransportStreamOptions,
+} from "../../src/client/protocol/client-transport.ts";
+import { connectOver } from "../../src/client/remote/connect.ts";
+import { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
 
 /** The current member addresses. The first is the leader. */
 let members: string[];

@@ -1,7 +1,4 @@
-import { decodeWriteCommand, encodeCommandResult, type WriteCommand } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { RunningKvNode } from "../../node/src/driver/testing/start-kv-node.js";
-import type { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
+import { isEngineError } from "../../src/base/errors.ts";
 import type {
   ClientTransport,
   TransportAnswer,
@@ -9,7 +6,12 @@ import type {
   TransportMethod,
   TransportRequest,
   TransportRequestOf,
-} from "../src/protocol/client-transport.js";
+} from "../../src/client/protocol/client-transport.ts";
+import type { RunningKvNode } from "../../src/member/node/driver/testing/start-kv-node.ts";
+import type { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
+import { encodeCommandResult } from "../../src/wire/codec/kv-result-encoder.ts";
+import type { WriteCommand } from "../../src/wire/codec/write-command.ts";
+import { decodeWriteCommand } from "../../src/wire/codec/write-command-decoder.ts";
 
 type Answer = TransportAnswer<"write">;
 

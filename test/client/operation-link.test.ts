@@ -1,11 +1,20 @@
-import { decodeSessionRequest, encodePut, encodeSessionResponse, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import type { GrpcLimits } from "../../server/src/wire/limits.js";
-import { OperationLink } from "../src/connections/operations/operation-link.js";
-import { PROXY_LIMITS } from "../src/connections/request-limits.js";
-import type { TransportAnswer, TransportRequest } from "../src/protocol/client-transport.js";
-import { endedBy, OperationStreamWire } from "./operation-stream-wire.js";
+import { OperationLink } from "../../src/client/connections/operations/operation-link.ts";
+import { PROXY_LIMITS } from "../../src/client/connections/request-limits.ts";
+import type {
+  TransportAnswer,
+  TransportRequest,
+} from "../../src/client/protocol/client-transport.ts";
+import {
+  type RunningKvNode,
+  startLeader,
+} from "../../src/member/node/driver/testing/start-kv-node.ts";
+import type { GrpcLimits } from "../../src/member/server/wire/limits.ts";
+import { encodePut } from "../../src/wire/codec/put-command.ts";
+import { decodeSessionRequest } from "../../src/wire/codec/session-request-decoder.ts";
+import { encodeSessionResponse } from "../../src/wire/codec/session-response-encoder.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { endedBy, OperationStreamWire } from "./operation-stream-wire.ts";
 
 type Carried = Exclude<TransportRequest, { readonly kind: "metadata" }>;
 

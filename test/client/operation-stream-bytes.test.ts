@@ -1,9 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import { OperationLink } from "../src/connections/operations/operation-link.js";
-import { PROXY_LIMITS } from "../src/connections/request-limits.js";
-import type { TransportAnswer } from "../src/protocol/client-transport.js";
-import { OperationStreamWire } from "./operation-stream-wire.js";
+import { OperationLink } from "../../src/client/connections/operations/operation-link.ts";
+import { PROXY_LIMITS } from "../../src/client/connections/request-limits.ts";
+import type { TransportAnswer } from "../../src/client/protocol/client-transport.ts";
+import {
+  type RunningKvNode,
+  startLeader,
+} from "../../src/member/node/driver/testing/start-kv-node.ts";
+import { OperationStreamWire } from "./operation-stream-wire.ts";
 
 const key = new Uint8Array(Buffer.from("k"));
 const silenceTimeoutMs = 2_000;

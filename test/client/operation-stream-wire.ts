@@ -1,17 +1,12 @@
-import {
-  CALL_STATUS,
-  type CallEnd,
-  type CallListener,
-  type CallStatus,
-  type OpenCall,
-} from "@d-engine/rpc";
-import type { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { ANONYMOUS } from "../../node/src/kv-node/caller.js";
-import type { LocalNode } from "../../node/src/kv-node/local-node.js";
-import { serveOperations } from "../../node/src/streams/operations/operation-stream.js";
-import type { ServedStream } from "../../node/src/streams/served-call.js";
-import { GRPC_LIMITS, type GrpcLimits } from "../../server/src/wire/limits.js";
-import type { OpenRequest } from "../src/connections/operations/request-stream.js";
+import type { OpenRequest } from "../../src/client/connections/operations/request-stream.ts";
+import type { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
+import { ANONYMOUS } from "../../src/member/node/kv-node/caller.ts";
+import type { LocalNode } from "../../src/member/node/kv-node/local-node.ts";
+import { serveOperations } from "../../src/member/node/streams/operations/operation-stream.ts";
+import type { ServedStream } from "../../src/member/node/streams/served-call.ts";
+import { GRPC_LIMITS, type GrpcLimits } from "../../src/member/server/wire/limits.ts";
+import { CALL_STATUS, type CallStatus } from "../../src/wire/rpc/call-status.ts";
+import type { CallEnd, CallListener, OpenCall } from "../../src/wire/rpc/call-types.ts";
 
 /** Builds a `CallEnd` with the given status. */
 export function endedBy(status: CallStatus, details = ""): CallEnd {

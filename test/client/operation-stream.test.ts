@@ -1,26 +1,31 @@
-import { ENGINE_ERRORS, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import { client, cluster } from "@d-engine/proto";
-import { nodeClock } from "@d-engine/storage";
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { MemberServices } from "../../node/src/services/member-services.js";
-import { GRPC_LIMITS } from "../../server/src/wire/limits.js";
-import { newPortMetrics } from "../../server/src/wire/port-metrics.js";
-import { startLibraryServer } from "../../server/test/library-server.js";
-import { startTestServer, type TestServer } from "../../server/test/test-server.js";
-import { grpcPorts } from "../src/connections/default-ports.js";
-import { NodeConnections } from "../src/connections/node-connections.js";
+import {
+  ENGINE_ERRORS,
+  EngineError,
+  type EngineErrorCode,
+  isEngineError,
+} from "../../src/base/errors.ts";
+import { grpcPorts } from "../../src/client/connections/default-ports.ts";
+import { NodeConnections } from "../../src/client/connections/node-connections.ts";
 import {
   CONNECT_DEFAULTS,
   type Consistency,
   connect,
   type EngineClient,
   type RemoteClient,
-} from "../src/index.js";
-import type { TransportRequest } from "../src/protocol/client-transport.js";
-import { type KvServer, startKvServer } from "./kv-server.js";
-import { TcpProxy } from "./tcp-proxy.js";
+} from "../../src/client/index.ts";
+import type { TransportRequest } from "../../src/client/protocol/client-transport.ts";
+import { MemberServices } from "../../src/member/node/services/member-services.ts";
+import { GRPC_LIMITS } from "../../src/member/server/wire/limits.ts";
+import { newPortMetrics } from "../../src/member/server/wire/port-metrics.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { client, cluster } from "../../src/wire/proto/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { startLibraryServer } from "../server/library-server.ts";
+import { startTestServer, type TestServer } from "../server/test-server.ts";
+import { type KvServer, startKvServer } from "./kv-server.ts";
+import { TcpProxy } from "./tcp-proxy.ts";
 
 describe("calls over an operation stream and unary calls", () => {
   const servers: KvServer[] = [];

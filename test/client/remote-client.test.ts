@@ -1,10 +1,16 @@
-import { EngineError, nodeId } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type GrpcServer, startGrpcServer } from "../../server/src/services/grpc-server.js";
-import { MapNode, type SharedState, sharedState } from "../../server/test/map-node.js";
-import { connect, type EngineClient, probeEndpoints, type RemoteClient } from "../src/index.js";
-import { TcpProxy } from "./tcp-proxy.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { nodeId } from "../../src/base/ids.ts";
+import {
+  connect,
+  type EngineClient,
+  probeEndpoints,
+  type RemoteClient,
+} from "../../src/client/index.ts";
+import { type GrpcServer, startGrpcServer } from "../../src/member/server/services/grpc-server.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { MapNode, type SharedState, sharedState } from "../server/map-node.ts";
+import { TcpProxy } from "./tcp-proxy.ts";
 
 interface Cluster extends AsyncDisposable {
   readonly addresses: readonly string[];

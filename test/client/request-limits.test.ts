@@ -1,12 +1,12 @@
-import { freePort } from "@d-engine/harness";
-import { session } from "@d-engine/proto";
-import type { ReceivedHeaders } from "@d-engine/rpc";
-import { pathOf } from "@d-engine/rpc";
 import { expect, it, onTestFinished } from "vitest";
-import { startGrpcServer } from "../../server/src/services/grpc-server.js";
-import { MapNode, sharedState } from "../../server/test/map-node.js";
-import { nodeChannel, socketPorts } from "../src/connections/default-ports.js";
-import { isProxied, NO_LIMITS } from "../src/connections/request-limits.js";
+import { nodeChannel, socketPorts } from "../../src/client/connections/default-ports.ts";
+import { isProxied, NO_LIMITS } from "../../src/client/connections/request-limits.ts";
+import { startGrpcServer } from "../../src/member/server/services/grpc-server.ts";
+import { session } from "../../src/wire/proto/index.ts";
+import type { ReceivedHeaders } from "../../src/wire/rpc/call-types.ts";
+import { pathOf } from "../../src/wire/rpc/method-path.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { MapNode, sharedState } from "../server/map-node.ts";
 
 const options = { answerBytesMax: 1_000 };
 

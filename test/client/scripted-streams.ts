@@ -1,5 +1,4 @@
-import type { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import { InboundStream } from "../src/connections/inbound-stream.js";
+import { InboundStream } from "../../src/client/connections/inbound-stream.ts";
 import type {
   ClientTransport,
   TransportAnswer,
@@ -9,7 +8,8 @@ import type {
   TransportStreamMessages,
   TransportStreamOptions,
   TransportStreamRequestOf,
-} from "../src/protocol/client-transport.js";
+} from "../../src/client/protocol/client-transport.ts";
+import type { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
 
 /** The server's view of a stream. */
 export interface OpenedStream<Kind extends TransportStreamKind = TransportStreamKind> {

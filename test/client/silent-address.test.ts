@@ -3,9 +3,9 @@ import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setImmediate as turn } from "node:timers/promises";
-import { Http2Channel } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { channelSecurity, GrpcCalls } from "../src/index.js";
+import { channelSecurity, GrpcCalls } from "../../src/client/index.ts";
+import { Http2Channel } from "../../src/wire/rpc/client/http2-channel.ts";
 
 const listen = `require("net").createServer().listen({ port: 0, host: "127.0.0.1", backlog: 1 },
   function () { console.log(this.address().port); })`;

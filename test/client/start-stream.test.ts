@@ -1,10 +1,10 @@
-import { create, kvService, toBinary } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
 import { Server, ServerCredentials, type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { CONNECT_DEFAULTS } from "../src/connections/connect-options.js";
-import { grpcPorts } from "../src/connections/default-ports.js";
-import { NodeConnections } from "../src/connections/node-connections.js";
+import { CONNECT_DEFAULTS } from "../../src/client/connections/connect-options.ts";
+import { grpcPorts } from "../../src/client/connections/default-ports.ts";
+import { NodeConnections } from "../../src/client/connections/node-connections.ts";
+import { create, kvService, toBinary } from "../../src/wire/proto/index.ts";
+import { pathOf } from "../../src/wire/rpc/method-path.ts";
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 

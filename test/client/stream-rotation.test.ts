@@ -1,11 +1,22 @@
-import { encodePut, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import type { OperationRequest } from "../src/connections/operations/operation-call.js";
-import { OperationLink } from "../src/connections/operations/operation-link.js";
-import { NO_LIMITS, PROXY_LIMITS, type RequestLimits } from "../src/connections/request-limits.js";
-import type { TransportAnswer, TransportCallOptions } from "../src/protocol/client-transport.js";
-import { endedBy, OperationStreamWire, type WireStream } from "./operation-stream-wire.js";
+import type { OperationRequest } from "../../src/client/connections/operations/operation-call.ts";
+import { OperationLink } from "../../src/client/connections/operations/operation-link.ts";
+import {
+  NO_LIMITS,
+  PROXY_LIMITS,
+  type RequestLimits,
+} from "../../src/client/connections/request-limits.ts";
+import type {
+  TransportAnswer,
+  TransportCallOptions,
+} from "../../src/client/protocol/client-transport.ts";
+import {
+  type RunningKvNode,
+  startLeader,
+} from "../../src/member/node/driver/testing/start-kv-node.ts";
+import { encodePut } from "../../src/wire/codec/put-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { endedBy, OperationStreamWire, type WireStream } from "./operation-stream-wire.ts";
 
 const MIB = 2 ** 20;
 const slab = new Slab();

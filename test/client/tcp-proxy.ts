@@ -1,5 +1,5 @@
 import { createServer, connect as dial, type Server, type Socket } from "node:net";
-import { freePort } from "@d-engine/harness";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** A TCP proxy that injects network faults between a client and a node. */
 export class TcpProxy implements AsyncDisposable {

@@ -1,22 +1,18 @@
-import { EngineError, type Member } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import { Http2Channel } from "@d-engine/rpc/http2";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type GrpcServer, startGrpcServer } from "../../server/src/services/grpc-server.js";
-import {
-  MapNode,
-  publishMembers,
-  type SharedState,
-  sharedState,
-} from "../../server/test/map-node.js";
-import { resolveConnectOptions } from "../src/connections/connect-options.js";
-import type { ConnectionPorts } from "../src/connections/connection-ports.js";
-import { grpcPorts } from "../src/connections/default-ports.js";
-import { withinCluster } from "../src/connections/known-cluster.js";
-import { NodeConnections } from "../src/connections/node-connections.js";
-import { withRelays } from "../src/connections/relaying-channel.js";
-import { connect, type RemoteClient } from "../src/index.js";
-import { connectOver } from "../src/remote/connect.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { resolveConnectOptions } from "../../src/client/connections/connect-options.ts";
+import type { ConnectionPorts } from "../../src/client/connections/connection-ports.ts";
+import { grpcPorts } from "../../src/client/connections/default-ports.ts";
+import { withinCluster } from "../../src/client/connections/known-cluster.ts";
+import { NodeConnections } from "../../src/client/connections/node-connections.ts";
+import { withRelays } from "../../src/client/connections/relaying-channel.ts";
+import { connect, type RemoteClient } from "../../src/client/index.ts";
+import { connectOver } from "../../src/client/remote/connect.ts";
+import { type GrpcServer, startGrpcServer } from "../../src/member/server/services/grpc-server.ts";
+import type { Member } from "../../src/raft/membership/configuration.ts";
+import { Http2Channel } from "../../src/wire/rpc/client/http2-channel.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { MapNode, publishMembers, type SharedState, sharedState } from "../server/map-node.ts";
 
 const answerBytesMax = 64 * 1024 * 1024;
 

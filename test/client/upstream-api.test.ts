@@ -1,9 +1,11 @@
-import { encodeDelete, Slab, withSession } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { type ContractServer, startContractServer } from "../../server/test/contract-server.js";
-import { connect, type RemoteClient, type WatchEvent } from "../src/index.js";
-import { type KvServer, startKvServer } from "./kv-server.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { connect, type RemoteClient, type WatchEvent } from "../../src/client/index.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { encodeDelete } from "../../src/wire/codec/write-command-encoder.ts";
+import { withSession } from "../../src/wire/codec/write-marks.ts";
+import { type ContractServer, startContractServer } from "../server/contract-server.ts";
+import { type KvServer, startKvServer } from "./kv-server.ts";
 
 let kv: KvServer;
 let server: ContractServer;

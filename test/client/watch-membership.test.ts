@@ -1,10 +1,10 @@
-import { nodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow } from "../../node/src/driver/testing/outcome.js";
-import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import type { MembershipSnapshot, RemoteClient } from "../src/index.js";
-import { connectLazilyOver } from "../src/remote/connect.js";
-import { ScriptedStreams } from "./scripted-streams.js";
+import { nodeId } from "../../src/base/ids.ts";
+import type { MembershipSnapshot, RemoteClient } from "../../src/client/index.ts";
+import { connectLazilyOver } from "../../src/client/remote/connect.ts";
+import { follow } from "../../src/member/node/driver/testing/outcome.ts";
+import { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
+import { ScriptedStreams } from "./scripted-streams.ts";
 
 const endpoints = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];
 const timeoutMs = 4_000;

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow } from "../../node/src/driver/testing/outcome.js";
-import { VirtualClock } from "../../node/src/driver/testing/virtual-clock.js";
-import type { RemoteClient } from "../src/index.js";
-import type { WatchInput } from "../src/protocol/watch-messages.js";
-import { connectLazilyOver } from "../src/remote/connect.js";
-import { type OpenedStream, ScriptedStreams } from "./scripted-streams.js";
+import type { RemoteClient } from "../../src/client/index.ts";
+import type { WatchInput } from "../../src/client/protocol/watch-messages.ts";
+import { connectLazilyOver } from "../../src/client/remote/connect.ts";
+import { follow } from "../../src/member/node/driver/testing/outcome.ts";
+import { VirtualClock } from "../../src/member/node/driver/testing/virtual-clock.ts";
+import { type OpenedStream, ScriptedStreams } from "./scripted-streams.ts";
 
 const timeoutMs = 4_000;
 const nodes = ["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"];

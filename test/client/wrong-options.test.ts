@@ -1,10 +1,10 @@
 import { beforeAll, expect, it } from "vitest";
-import { EmbeddedClient } from "../../node/src/clients/embedded-client.js";
-import { ForwardingClient } from "../../node/src/clients/forwarding-client.js";
-import { type Cluster, startCluster } from "../../node/src/driver/testing/start-kv-node.js";
-import type { EngineClient } from "../src/index.js";
-import type { ClientTransport } from "../src/protocol/client-transport.js";
-import { connectLazilyOver } from "../src/remote/connect.js";
+import type { EngineClient } from "../../src/client/index.ts";
+import type { ClientTransport } from "../../src/client/protocol/client-transport.ts";
+import { connectLazilyOver } from "../../src/client/remote/connect.ts";
+import { EmbeddedClient } from "../../src/member/node/clients/embedded-client.ts";
+import { ForwardingClient } from "../../src/member/node/clients/forwarding-client.ts";
+import { type Cluster, startCluster } from "../../src/member/node/driver/testing/start-kv-node.ts";
 
 /** Every client method that takes options. */
 const calls: Readonly<Record<string, (client: EngineClient, options: object) => unknown>> = {

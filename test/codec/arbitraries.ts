@@ -1,17 +1,7 @@
-import type {
-  AppendEntries,
-  AppendEntriesResponse,
-  AppendResult,
-  Entry,
-  LogId,
-  LogIndex,
-  MembershipChange,
-  NodeId,
-  NodeStatus,
-  Payload,
-  Term,
-} from "@d-engine/core";
 import * as fc from "fast-check";
+import type { LogId, LogIndex, NodeId, Term } from "../../src/base/ids.ts";
+import type { Entry, MembershipChange, NodeStatus, Payload } from "../../src/raft/entry.ts";
+import type { AppendEntries, AppendEntriesResponse, AppendResult } from "../../src/raft/message.ts";
 
 /**
  * Arbitraries for the core's types, biased toward varint length boundaries and empty or absent

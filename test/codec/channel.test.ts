@@ -1,25 +1,23 @@
-import { create, fromBinary, kvCommand, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import {
-  ChannelRequestSchema,
-  ChannelResponseSchema,
-} from "../../proto/src/gen/d_engine/kv/v1/channel_pb.js";
-import {
-  CodecError,
-  decodeKvQuery,
-  decodeKvQueryResult,
-  encodeKvQuery,
-  encodeKvQueryResult,
-} from "../src/index.js";
-import {
-  asChannelPayload,
   decodeChannelRequest,
   decodeChannelResponse,
   encodeChannelRequest,
   encodeChannelResponse,
   encodeLinkEvent,
-} from "../src/internal.js";
+} from "../../src/wire/codec/channel.ts";
+import { asChannelPayload } from "../../src/wire/codec/channel-query.ts";
+import { CodecError } from "../../src/wire/codec/codec-error.ts";
+import { decodeKvQuery } from "../../src/wire/codec/kv-query-decoder.ts";
+import { encodeKvQuery } from "../../src/wire/codec/kv-query-encoder.ts";
+import { decodeKvQueryResult } from "../../src/wire/codec/kv-query-result-decoder.ts";
+import { encodeKvQueryResult } from "../../src/wire/codec/kv-query-result-encoder.ts";
+import {
+  ChannelRequestSchema,
+  ChannelResponseSchema,
+} from "../../src/wire/proto/gen/d_engine/kv/v1/channel_pb.ts";
+import { create, fromBinary, kvCommand, toBinary } from "../../src/wire/proto/index.ts";
 
 const actions = ["open", "publish", "change", "receive"];
 const number = fc.nat({ max: Number.MAX_SAFE_INTEGER });

@@ -1,17 +1,17 @@
-import {
-  isEngineError,
-  type LogId,
-  type Member,
-  type MembershipConfiguration,
-  type NodeId,
-} from "@d-engine/core";
-import { create, fromBinary, systemSnapshot, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CodecError, decodeConfigurationRecord, encodeConfigurationRecord } from "../src/index.js";
-import * as arbitrary from "./arbitraries.js";
-import { statusNumbers } from "./generated.js";
-import { damaged, wildBytes } from "./wild-bytes.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import type { LogId, NodeId } from "../../src/base/ids.ts";
+import type { Member, MembershipConfiguration } from "../../src/raft/membership/configuration.ts";
+import { CodecError } from "../../src/wire/codec/codec-error.ts";
+import {
+  decodeConfigurationRecord,
+  encodeConfigurationRecord,
+} from "../../src/wire/codec/configuration-record.ts";
+import { create, fromBinary, systemSnapshot, toBinary } from "../../src/wire/proto/index.ts";
+import * as arbitrary from "./arbitraries.ts";
+import { statusNumbers } from "./generated.ts";
+import { damaged, wildBytes } from "./wild-bytes.ts";
 
 const ascending = { selector: (id: NodeId) => id, minLength: 1, maxLength: 9 };
 const sortedIds = fc

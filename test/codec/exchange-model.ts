@@ -1,8 +1,12 @@
 import * as fc from "fast-check";
-import { EXCHANGE_ACTIONS, EXCHANGE_STOPS } from "../src/exchange.js";
-import { keyToString, stringToKey } from "../src/index.js";
-import type { ExchangeCommand, ExchangeResult } from "../src/internal.js";
-import { bytes, uint64 } from "./arbitraries.js";
+import {
+  EXCHANGE_ACTIONS,
+  EXCHANGE_STOPS,
+  type ExchangeCommand,
+  type ExchangeResult,
+} from "../../src/wire/codec/exchange.ts";
+import { keyToString, stringToKey } from "../../src/wire/codec/key-string.ts";
+import { bytes, uint64 } from "./arbitraries.ts";
 
 /** Arbitrary exchanges, and their translation to and from the messages of the generated code. */
 

@@ -1,24 +1,13 @@
-import type {
-  AppendEntries,
-  AppendResult,
-  Entry,
-  LogIndex,
-  MembershipChange,
-  NodeId,
-  NodeStatus,
-  Payload,
-  Term,
-} from "@d-engine/core";
-import type { client, common, replication } from "@d-engine/proto";
-import {
-  type AddressedAppendResponse,
-  type DecodedWriteCommand,
-  type Identity,
-  keyToString,
-  type SessionMark,
-} from "../src/index.js";
-import { statusNumbers } from "./generated.js";
-import { expectedKvCommand } from "./kv-expected.js";
+import type { LogIndex, NodeId, Term } from "../../src/base/ids.ts";
+import type { Entry, MembershipChange, NodeStatus, Payload } from "../../src/raft/entry.ts";
+import type { AppendEntries, AppendResult } from "../../src/raft/message.ts";
+import type { AddressedAppendResponse } from "../../src/wire/codec/append-entries-response.ts";
+import { keyToString } from "../../src/wire/codec/key-string.ts";
+import type { Identity, SessionMark } from "../../src/wire/codec/kv-command.ts";
+import type { DecodedWriteCommand } from "../../src/wire/codec/write-command.ts";
+import type { client, common, replication } from "../../src/wire/proto/index.ts";
+import { statusNumbers } from "./generated.ts";
+import { expectedKvCommand } from "./kv-expected.ts";
 
 /**
  * A reference model for the decoders: converts a message read by the generated code into the

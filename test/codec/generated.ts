@@ -1,11 +1,8 @@
-import type {
-  AppendEntries,
-  AppendEntriesResponse,
-  Entry,
-  MembershipChange,
-  NodeStatus,
-  Payload,
-} from "@d-engine/core";
+import type { Entry, MembershipChange, NodeStatus, Payload } from "../../src/raft/entry.ts";
+import type { AppendEntries, AppendEntriesResponse } from "../../src/raft/message.ts";
+import { stringToKey } from "../../src/wire/codec/key-string.ts";
+import type { KvCommand } from "../../src/wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../src/wire/codec/write-command.ts";
 import {
   client,
   common,
@@ -13,9 +10,8 @@ import {
   type MessageInitShape,
   replication,
   toBinary,
-} from "@d-engine/proto";
-import { type KvCommand, stringToKey, type WriteCommand } from "../src/index.js";
-import { generatedKvCommand } from "./kv-generated.js";
+} from "../../src/wire/proto/index.ts";
+import { generatedKvCommand } from "./kv-generated.ts";
 
 /**
  * Encodes the core's values with the generated code, as the reference for the hand-written

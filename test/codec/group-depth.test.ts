@@ -1,6 +1,6 @@
-import { common, fromBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { decodeEntry } from "../src/index.js";
+import { decodeEntry } from "../../src/wire/codec/entry-decoder.ts";
+import { common, fromBinary } from "../../src/wire/proto/index.ts";
 
 /** Returns `depth` nested unknown groups with field number 15. */
 function groups(depth: number): number[] {

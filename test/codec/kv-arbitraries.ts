@@ -1,4 +1,6 @@
 import * as fc from "fast-check";
+import { authChangeKinds } from "../../src/wire/codec/auth-change.ts";
+import { asDetail } from "../../src/wire/codec/exchange.ts";
 import type {
   AuthCommand,
   CommandResult,
@@ -14,11 +16,9 @@ import type {
   TxnCommand,
   TxnOperation,
   TxnOperationResult,
-} from "../src/index.js";
-import { authChangeKinds } from "../src/index.js";
-import { asDetail } from "../src/internal.js";
-import { bytes, uint64 } from "./arbitraries.js";
-import { exchange, exchangeResult } from "./exchange-model.js";
+} from "../../src/wire/codec/kv-command.ts";
+import { bytes, uint64 } from "./arbitraries.ts";
+import { exchange, exchangeResult } from "./exchange-model.ts";
 
 /** Arbitraries for `d_engine.kv.v1`. Transactions nest a few levels deep. */
 

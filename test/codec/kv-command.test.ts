@@ -1,27 +1,23 @@
 import type { DescMessage } from "@bufbuild/protobuf";
-import { isEngineError } from "@d-engine/core";
-import { kvCommand as kv } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import {
-  CodecError,
-  type CommandResult,
-  decodeCommandResult,
-  decodeKvCommand,
-  decodeKvQuery,
-  decodeKvQueryResult,
-  encodeCommandResult,
-  encodeKvCommand,
-  encodeKvQuery,
-  encodeKvQueryResult,
-  type KvCommand,
-  kvPairSize,
-} from "../src/index.js";
-import { keepCommandResult } from "../src/internal.js";
-import * as arbitrary from "./kv-arbitraries.js";
-import * as expected from "./kv-expected.js";
-import * as generated from "./kv-generated.js";
-import { damaged, wildBytes } from "./wild-bytes.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { CodecError } from "../../src/wire/codec/codec-error.ts";
+import type { CommandResult, KvCommand } from "../../src/wire/codec/kv-command.ts";
+import { decodeKvCommand } from "../../src/wire/codec/kv-command-decoder.ts";
+import { encodeKvCommand } from "../../src/wire/codec/kv-command-encoder.ts";
+import { decodeKvQuery } from "../../src/wire/codec/kv-query-decoder.ts";
+import { encodeKvQuery } from "../../src/wire/codec/kv-query-encoder.ts";
+import { decodeKvQueryResult } from "../../src/wire/codec/kv-query-result-decoder.ts";
+import { encodeKvQueryResult } from "../../src/wire/codec/kv-query-result-encoder.ts";
+import { kvPairSize } from "../../src/wire/codec/kv-range-result-encoder.ts";
+import { decodeCommandResult } from "../../src/wire/codec/kv-result-decoder.ts";
+import { encodeCommandResult, keepCommandResult } from "../../src/wire/codec/kv-result-encoder.ts";
+import { kvCommand as kv } from "../../src/wire/proto/index.ts";
+import * as arbitrary from "./kv-arbitraries.ts";
+import * as expected from "./kv-expected.ts";
+import * as generated from "./kv-generated.ts";
+import { damaged, wildBytes } from "./wild-bytes.ts";
 
 interface Message {
   readonly name: string;

@@ -1,35 +1,35 @@
 import type { DescMessage } from "@bufbuild/protobuf";
-import { fromBinary, type kvCommand as kv, kvCommand } from "@d-engine/proto";
-import {
-  type AuthCommand,
-  type CommandResult,
-  type Compare,
-  type CompareResult,
-  type KvCommand,
-  type KvPair,
-  type KvQuery,
-  type KvQueryResult,
-  keyToString,
-  type PutCommand,
-  type RangeQuery,
-  type RangeResult,
-  type SelectiveRangeQuery,
-  type SortTarget,
-  type TxnCommand,
-  type TxnOperation,
-  type TxnOperationResult,
-  type TxnResult,
-} from "../src/index.js";
-import { asChannelPayload } from "../src/internal.js";
-import { fromGenerated } from "./exchange-model.js";
+import { asChannelPayload } from "../../src/wire/codec/channel-query.ts";
+import { keyToString } from "../../src/wire/codec/key-string.ts";
+import type {
+  AuthCommand,
+  CommandResult,
+  Compare,
+  CompareResult,
+  KvCommand,
+  KvPair,
+  KvQuery,
+  KvQueryResult,
+  RangeQuery,
+  RangeResult,
+  SelectiveRangeQuery,
+  SortTarget,
+  TxnCommand,
+  TxnOperation,
+  TxnOperationResult,
+  TxnResult,
+} from "../../src/wire/codec/kv-command.ts";
+import type { PutCommand } from "../../src/wire/codec/put-command.ts";
+import { fromBinary, type kvCommand as kv, kvCommand } from "../../src/wire/proto/index.ts";
+import { fromGenerated } from "./exchange-model.ts";
 import {
   authKinds,
   authRights,
   compareResults,
   compareTargets,
   sortTargets,
-} from "./kv-generated.js";
-import { isWellFormed, oddities } from "./well-formed.js";
+} from "./kv-generated.ts";
+import { isWellFormed, oddities } from "./well-formed.ts";
 
 /**
  * A reference model for the kv decoders, built on the generated code. Throws wherever they must

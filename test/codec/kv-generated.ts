@@ -1,23 +1,28 @@
-import { create, kvCommand as kv, type MessageInitShape, toBinary } from "@d-engine/proto";
+import type { ExchangeResult } from "../../src/wire/codec/exchange.ts";
+import { stringToKey } from "../../src/wire/codec/key-string.ts";
+import type {
+  AuthChangeKind,
+  AuthCommand,
+  AuthRight,
+  CommandResult,
+  Compare,
+  KvCommand,
+  KvQuery,
+  KvQueryResult,
+  RangeResult,
+  RangeSelection,
+  TxnCommand,
+  TxnOperation,
+  TxnOperationResult,
+  TxnResult,
+} from "../../src/wire/codec/kv-command.ts";
 import {
-  type AuthChangeKind,
-  type AuthCommand,
-  type AuthRight,
-  type CommandResult,
-  type Compare,
-  type KvCommand,
-  type KvQuery,
-  type KvQueryResult,
-  type RangeResult,
-  type RangeSelection,
-  stringToKey,
-  type TxnCommand,
-  type TxnOperation,
-  type TxnOperationResult,
-  type TxnResult,
-} from "../src/index.js";
-import type { ExchangeResult } from "../src/internal.js";
-import { toGenerated } from "./exchange-model.js";
+  create,
+  kvCommand as kv,
+  type MessageInitShape,
+  toBinary,
+} from "../../src/wire/proto/index.ts";
+import { toGenerated } from "./exchange-model.ts";
 
 /** Encodes values of `d_engine.kv.v1` with the generated code. */
 

@@ -1,28 +1,30 @@
-import { EngineError } from "@d-engine/core";
-import { client, common, fromBinary, replication } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
+import { EngineError } from "../../src/base/errors.ts";
 import {
-  appendStamp,
-  type DecodedWriteCommand,
   decodeAppendEntriesRequest,
-  decodeAppendEntriesResponse,
-  decodeEntry,
-  decodePayload,
-  decodeWriteCommand,
   encodeAppendEntriesRequest,
+} from "../../src/wire/codec/append-entries-request.ts";
+import {
+  decodeAppendEntriesResponse,
   encodeAppendEntriesResponse,
+} from "../../src/wire/codec/append-entries-response.ts";
+import { decodeEntry, decodePayload } from "../../src/wire/codec/entry-decoder.ts";
+import {
   encodeEntry,
   encodePayload,
-  encodeWriteCommand,
   entrySize,
-  Slab,
-  stampOf,
-  Writer,
   writeEntry,
-} from "../src/index.js";
-import * as arbitrary from "./arbitraries.js";
+} from "../../src/wire/codec/entry-encoder.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import type { DecodedWriteCommand } from "../../src/wire/codec/write-command.ts";
+import { decodeWriteCommand } from "../../src/wire/codec/write-command-decoder.ts";
+import { encodeWriteCommand } from "../../src/wire/codec/write-command-encoder.ts";
+import { appendStamp, stampOf } from "../../src/wire/codec/write-marks.ts";
+import { Writer } from "../../src/wire/codec/writer.ts";
+import { client, common, fromBinary, replication } from "../../src/wire/proto/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import * as arbitrary from "./arbitraries.ts";
 import {
   ExpectedRefusal,
   expectedAppendEntriesRequest,
@@ -30,11 +32,11 @@ import {
   expectedEntry,
   expectedPayload,
   expectedWriteCommand,
-} from "./expected.js";
-import * as generated from "./generated.js";
-import { isWellFormed } from "./well-formed.js";
-import { damaged, wildBytes } from "./wild-bytes.js";
-import { writeCommand } from "./write-command-arbitrary.js";
+} from "./expected.ts";
+import * as generated from "./generated.ts";
+import { isWellFormed } from "./well-formed.ts";
+import { damaged, wildBytes } from "./wild-bytes.ts";
+import { writeCommand } from "./write-command-arbitrary.ts";
 
 describe("encoders match the generated code and round-trip", () => {
   it("Entry", async () => {

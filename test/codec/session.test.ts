@@ -1,25 +1,35 @@
-import { create, fromBinary, type MessageInitShape, session, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type {
+  DecodedSessionOperation,
+  DecodedSessionResult,
+  SessionOperation,
+  SessionResponse,
+  SessionResult,
+} from "../../src/wire/codec/session-message.ts";
+import { decodeSessionRequest } from "../../src/wire/codec/session-request-decoder.ts";
 import {
-  type DecodedSessionOperation,
-  type DecodedSessionResult,
-  decodeSessionRequest,
-  decodeSessionResponse,
   encodeSessionRequest,
-  encodeSessionResponse,
-  type SessionOperation,
-  type SessionResponse,
-  type SessionResult,
-  Slab,
-  sessionEntrySize,
   sessionOperationSize,
+} from "../../src/wire/codec/session-request-encoder.ts";
+import { decodeSessionResponse } from "../../src/wire/codec/session-response-decoder.ts";
+import {
+  encodeSessionResponse,
+  sessionEntrySize,
   sessionResultSize,
   sessionValueSize,
-} from "../src/index.js";
-import { bytes, text, uint64 } from "./arbitraries.js";
-import { isWellFormed } from "./well-formed.js";
-import { damaged, wildBytes } from "./wild-bytes.js";
+} from "../../src/wire/codec/session-response-encoder.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import {
+  create,
+  fromBinary,
+  type MessageInitShape,
+  session,
+  toBinary,
+} from "../../src/wire/proto/index.ts";
+import { bytes, text, uint64 } from "./arbitraries.ts";
+import { isWellFormed } from "./well-formed.ts";
+import { damaged, wildBytes } from "./wild-bytes.ts";
 
 const uint32 = uint64.filter((value) => value < 2 ** 32);
 const policy = fc.constantFrom(undefined, 0, 1, 2);

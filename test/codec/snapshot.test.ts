@@ -1,19 +1,18 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { isEngineError, type LogId, type NodeId, type SnapshotRecord } from "@d-engine/core";
-import { common, create, fromBinary, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import {
-  CodecError,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  SnapshotDecoder,
-  type SnapshotMeta,
-} from "../src/index.js";
-import * as arbitrary from "./arbitraries.js";
-import { damaged, wildBytes } from "./wild-bytes.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import type { LogId, NodeId } from "../../src/base/ids.ts";
+import type { SnapshotRecord } from "../../src/raft/ports/state-machine.ts";
+import { CodecError } from "../../src/wire/codec/codec-error.ts";
+import { SnapshotDecoder } from "../../src/wire/codec/snapshot-decoder.ts";
+import { encodeSnapshotMeta, type SnapshotMeta } from "../../src/wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../src/wire/codec/snapshot-records.ts";
+import { common, create, fromBinary, toBinary } from "../../src/wire/proto/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import * as arbitrary from "./arbitraries.ts";
+import { damaged, wildBytes } from "./wild-bytes.ts";
 
 interface Snapshot {
   readonly meta: SnapshotMeta;

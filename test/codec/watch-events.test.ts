@@ -1,15 +1,15 @@
-import { create, fromBinary, kvCommand, kvService, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { KvPair } from "../../src/wire/codec/kv-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { decodeWatchAnswers } from "../../src/wire/codec/watch-events-decoder.ts";
 import {
-  decodeWatchAnswers,
   encodeWatchAnswer,
   encodeWatchEvents,
   joinWatchAnswers,
-  type KvPair,
-  Slab,
   type WatchedChange,
-} from "../src/index.js";
+} from "../../src/wire/codec/watch-events-encoder.ts";
+import { create, fromBinary, kvCommand, kvService, toBinary } from "../../src/wire/proto/index.ts";
 
 const number = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 const bytes = fc.uint8Array({ maxLength: 200 });

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
-import type { WriteCommand } from "../src/index.js";
-import { bytes } from "./arbitraries.js";
-import { identity, kvCommand, put, sessionMark } from "./kv-arbitraries.js";
+import type { WriteCommand } from "../../src/wire/codec/write-command.ts";
+import { bytes } from "./arbitraries.ts";
+import { identity, kvCommand, put, sessionMark } from "./kv-arbitraries.ts";
 
 const contractCommand = fc.oneof(
   put.map((command) => ({ ...command, lease: 0 })),

@@ -1,11 +1,11 @@
-import type { NodeReport } from "@d-engine/client";
-import { listLocks, schedule, withLock } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { describe, expect, it } from "vitest";
-import { checkHealth } from "../../d-engine/src/console.js";
-import { gate, testEngine } from "../../jobs/test/engine-bed.js";
-import { lockProblems, nodeProblems } from "../src/health/problems.js";
-import { readHealth } from "../src/health/read-health.js";
+import type { NodeReport } from "../../src/client/index.ts";
+import { lockProblems, nodeProblems } from "../../src/console/health/problems.ts";
+import { readHealth } from "../../src/console/health/read-health.ts";
+import { listLocks, schedule, withLock } from "../../src/coordination/index.ts";
+import { checkHealth } from "../../src/host/console.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { gate, testEngine } from "../jobs/engine-bed.ts";
 
 const forever = () => new Promise<never>(() => undefined);
 

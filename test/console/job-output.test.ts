@@ -1,12 +1,12 @@
-import type { AbstractKvClient } from "@d-engine/client/internal";
 import { describe, expect, it } from "vitest";
-import { testQueue } from "../../jobs/test/engine-bed.js";
-import { readJobOutput } from "../src/api/job-output.js";
-import { withoutWrites } from "../src/api/read-only.js";
-import type { OutputEntry } from "../src/queue-types.js";
-import { outputTail } from "../src/queues/output-tail.js";
-import { clientStore } from "../src/store/client-store.js";
-import { passagesOf, passageText } from "../web/output-passages.js";
+import type { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import { readJobOutput } from "../../src/console/api/job-output.ts";
+import { withoutWrites } from "../../src/console/api/read-only.ts";
+import type { OutputEntry } from "../../src/console/queue-types.ts";
+import { outputTail } from "../../src/console/queues/output-tail.ts";
+import { clientStore } from "../../src/console/store/client-store.ts";
+import { passagesOf, passageText } from "../../src/console/web/output-passages.ts";
+import { testQueue } from "../jobs/engine-bed.ts";
 
 const text = (text: string, step?: string) => ({ kind: "text", text, step });
 const restart = (from: number, step?: string) => ({ kind: "restart", from: String(from), step });

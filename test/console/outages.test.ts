@@ -1,10 +1,10 @@
-import { connect } from "@d-engine/client";
-import { runScheduleNow, schedule } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { expect, it, onTestFinished } from "vitest";
-import { checkHealth } from "../../d-engine/src/console.js";
-import { readyEngine } from "../../d-engine/test/engine-in.js";
-import { testEngine } from "../../jobs/test/engine-bed.js";
+import { connect } from "../../src/client/index.ts";
+import { runScheduleNow, schedule } from "../../src/coordination/index.ts";
+import { checkHealth } from "../../src/host/console.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { readyEngine } from "../host/engine-in.ts";
+import { testEngine } from "../jobs/engine-bed.ts";
 
 async function outages(source: Parameters<typeof checkHealth>[0]): Promise<string[]> {
   const { problems } = await checkHealth(source);

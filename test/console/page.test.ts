@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { MemberEntry } from "../src/api-types.js";
+import type { MemberEntry } from "../../src/console/api-types.ts";
 import {
   asHex,
   asJson,
@@ -10,11 +10,11 @@ import {
   keyLabel,
   previewOf,
   toBase64,
-} from "../web/bytes.js";
-import { escaped, unescaped } from "../web/escapes.js";
-import { bytes, duration, roughly } from "../web/format.js";
-import { summarizeMember } from "../web/member-summary.js";
-import { timeAxis } from "../web/time-axis.js";
+} from "../../src/console/web/bytes.ts";
+import { escaped, unescaped } from "../../src/console/web/escapes.ts";
+import { bytes, duration, roughly } from "../../src/console/web/format.ts";
+import { summarizeMember } from "../../src/console/web/member-summary.ts";
+import { timeAxis } from "../../src/console/web/time-axis.ts";
 
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { barrier } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { barrier } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

@@ -1,7 +1,14 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { acquireLock, elect, type Held, runAsLeader, semaphore, withLock } from "../src/index.js";
-import { timeOfId } from "../src/internal.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import {
+  acquireLock,
+  elect,
+  type Held,
+  runAsLeader,
+  semaphore,
+  withLock,
+} from "../../src/coordination/index.ts";
+import { timeOfId } from "../../src/coordination/ownership/shared-lease.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let holder: BedClient;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { claim } from "../src/claim/claim.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { claim } from "../../src/coordination/claim/claim.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

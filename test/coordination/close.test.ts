@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { counter, elect, register, semaphore, tryLock } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { counter, elect, register, semaphore, tryLock } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 interface Closable {
   close(): Promise<void>;

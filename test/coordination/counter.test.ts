@@ -1,10 +1,10 @@
-import { decodeWriteCommand } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { type Counter, counter } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { type Counter, counter } from "../../src/coordination/index.ts";
+import { decodeWriteCommand } from "../../src/wire/codec/write-command-decoder.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

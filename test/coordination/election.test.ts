@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
+import { EngineError } from "../../src/base/errors.ts";
 import {
   elect,
   type Leader,
@@ -8,8 +8,8 @@ import {
   observe,
   type RunAsLeaderOptions,
   runAsLeader,
-} from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+} from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

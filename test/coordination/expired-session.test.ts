@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { register, runAsLeader, schedule } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { register, runAsLeader, schedule } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 const programs = {
   runAsLeader: (client, done) => runAsLeader(client, "x", async () => done()),

@@ -1,6 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { acquireLock, breakLock, elect, listLocks, semaphore } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import {
+  acquireLock,
+  breakLock,
+  elect,
+  listLocks,
+  semaphore,
+} from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let client: BedClient;

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { onlyOne } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { onlyOne } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

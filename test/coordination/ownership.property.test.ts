@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { elect, type Held, semaphore, tryLock, withLock } from "../src/index.js";
-import { type BedClient, type Fate, type Followed, follow, StoreBed } from "./bed/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { elect, type Held, semaphore, tryLock, withLock } from "../../src/coordination/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { type BedClient, type Fate, type Followed, follow, StoreBed } from "./bed/index.ts";
 
 /** One client's request for the contended resource. */
 interface Ask {

@@ -1,7 +1,7 @@
-import type { KvQuery } from "@d-engine/codec";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { acquireLock, semaphore, withLock } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { acquireLock, semaphore, withLock } from "../../src/coordination/index.ts";
+import type { KvQuery } from "../../src/wire/codec/kv-command.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 const waiters = 40;
 

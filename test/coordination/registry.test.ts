@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { discover, register, type Services } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { discover, register, type Services } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

@@ -1,6 +1,11 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { listSchedules, runScheduleNow, type ScheduledRun, schedule } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import {
+  listSchedules,
+  runScheduleNow,
+  type ScheduledRun,
+  schedule,
+} from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 const minute = 60_000;
 const requestKey = "_coordination/schedule/job/request";

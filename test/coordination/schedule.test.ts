@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { type ScheduledRun, schedule, tryLock } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { type ScheduledRun, schedule, tryLock } from "../../src/coordination/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let clients: BedClient[];

@@ -1,7 +1,7 @@
-import type { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type Permit, semaphore } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import type { EngineError } from "../../src/base/errors.ts";
+import { type Permit, semaphore } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let clients: BedClient[];

@@ -1,7 +1,7 @@
-import type { Lease } from "@d-engine/client";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type Lock, tryLock } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import type { Lease } from "../../src/client/index.ts";
+import { type Lock, tryLock } from "../../src/coordination/index.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 /**
  * While a machine is suspended, its monotonic clock and timers stop, but cluster time keeps

@@ -1,6 +1,6 @@
-import { isEngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow, StoreBed } from "./bed/index.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 beforeEach(() => {

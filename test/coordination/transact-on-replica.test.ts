@@ -1,11 +1,11 @@
-import { RecipeScope } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { asText } from "../../client/src/index.js";
-import { records, transact } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { RecipeScope } from "../../src/client/api/recipe-scope.ts";
+import { asText } from "../../src/client/index.ts";
+import { records, transact } from "../../src/coordination/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let member: BedClient;

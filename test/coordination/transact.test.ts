@@ -1,10 +1,10 @@
-import { sleep } from "@d-engine/core";
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { asText } from "../../client/src/index.js";
-import { records, type Transaction, transact } from "../src/index.js";
-import { type BedClient, follow, StoreBed } from "./bed/index.js";
+import { sleep } from "../../src/base/timing/sleep.ts";
+import { asText } from "../../src/client/index.ts";
+import { records, type Transaction, transact } from "../../src/coordination/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { type BedClient, follow, StoreBed } from "./bed/index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

@@ -1,11 +1,11 @@
-import { Auth } from "@d-engine/proto/etcd";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { userSteps } from "./auth-requests.js";
-import { Bed, type CallResult } from "./bed.js";
-import { comparable, plain } from "./comparable.js";
-import { EtcdProcess, hasReference } from "./etcd-process.js";
-import { stepOf } from "./requests.js";
+import { Auth } from "../../src/wire/proto/etcd.ts";
+import { userSteps } from "./auth-requests.ts";
+import { Bed, type CallResult } from "./bed.ts";
+import { comparable, plain } from "./comparable.ts";
+import { EtcdProcess, hasReference } from "./etcd-process.ts";
+import { stepOf } from "./requests.ts";
 
 /** Sends the same requests, as the same users, to etcd and to d-engine. */
 it.runIf(hasReference)(

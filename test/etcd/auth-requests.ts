@@ -1,4 +1,4 @@
-import type { MessageInitShape } from "@d-engine/proto";
+import * as fc from "fast-check";
 import {
   Auth,
   Cluster,
@@ -7,9 +7,9 @@ import {
   Maintenance,
   type Permission_Type,
   type PermissionSchema,
-} from "@d-engine/proto/etcd";
-import * as fc from "fast-check";
-import { changes, type StepAt, stepOf } from "./requests.js";
+} from "../../src/wire/proto/etcd.ts";
+import type { MessageInitShape } from "../../src/wire/proto/index.ts";
+import { changes, type StepAt, stepOf } from "./requests.ts";
 
 /** Few names, so that requests collide. */
 const users = fc.constantFrom("root", "root", "alice", "alice", "system:node/ä b", "");

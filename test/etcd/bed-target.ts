@@ -1,12 +1,14 @@
-import { systemClock } from "@d-engine/client/internal";
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { fromBinary, toBinary } from "@d-engine/proto";
-import { KV } from "@d-engine/proto/etcd";
-import { CALL_STATUS, type CallEnd, type NodeChannel } from "@d-engine/rpc";
-import { EtcdClient } from "../src/import/etcd-client.js";
-import type { Session } from "../src/import/write-session.js";
-import type { Bed } from "./bed.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { systemClock } from "../../src/client/api/system-clock.ts";
+import { EtcdClient } from "../../src/etcd/import/etcd-client.ts";
+import type { Session } from "../../src/etcd/import/write-session.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { encodeKvWrite } from "../../src/wire/codec/write-marks.ts";
+import { KV } from "../../src/wire/proto/etcd.ts";
+import { fromBinary, toBinary } from "../../src/wire/proto/index.ts";
+import { CALL_STATUS } from "../../src/wire/rpc/call-status.ts";
+import type { CallEnd, NodeChannel } from "../../src/wire/rpc/call-types.ts";
+import type { Bed } from "./bed.ts";
 
 /**
  * What happens to a session write. A late write is applied after subsequent writes, or when the

@@ -1,25 +1,31 @@
-import { KvStateMachine } from "@d-engine/kv";
+import { type EtcdApi, etcdApi } from "../../src/etcd/index.ts";
+import { resolved } from "../../src/member/node/driver/testing/outcome.ts";
 import {
-  ANONYMOUS,
+  type RunningKvNode,
+  startLeader,
+} from "../../src/member/node/driver/testing/start-kv-node.ts";
+import { ANONYMOUS, type Caller, PROGRAM } from "../../src/member/node/kv-node/caller.ts";
+import { MemberServices } from "../../src/member/node/services/member-services.ts";
+import { type CallPassing, PASSED_HEADER } from "../../src/member/node/streams/call-passing.ts";
+import { CarriedCall } from "../../src/member/node/streams/carried-call.ts";
+import type { ServeHttp } from "../../src/member/node/streams/http-call.ts";
+import { STREAM_DEFAULTS } from "../../src/member/node/streams/limits.ts";
+import {
   type Answer,
-  type Caller,
-  type CallPassing,
-  CarriedCall,
-  MemberServices,
-  PASSED_HEADER,
-  PROGRAM,
-  type ServeHttp,
-  STREAM_DEFAULTS,
   StatusError,
   type UnaryRequest,
   wholeBody,
-} from "@d-engine/node";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { resolved } from "../../node/src/driver/testing/outcome.js";
-import { type RunningKvNode, startLeader } from "../../node/src/driver/testing/start-kv-node.js";
-import { type EtcdApi, etcdApi } from "../src/index.js";
-import { callerOf, plainUsers } from "./plain-users.js";
+} from "../../src/member/node/streams/served-call.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "../../src/wire/proto/index.ts";
+import { callerOf, plainUsers } from "./plain-users.ts";
 
 /** A method of an etcd service, with its request and response types. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {

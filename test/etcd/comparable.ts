@@ -1,4 +1,4 @@
-import type { CallResult } from "./bed.js";
+import type { CallResult } from "./bed.ts";
 
 /**
  * Normalizes a response so that two servers can be compared, dropping IDs and the term. etcd

@@ -1,15 +1,21 @@
-import { ANONYMOUS, type Caller } from "@d-engine/node";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { Auth, fromJson, KV, type TxnRequest, TxnRequestSchema } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { field, filled } from "../../../tools/faults/costly-requests/shapes.mjs";
-import { startCluster } from "../../node/src/driver/testing/start-kv-node.js";
-import { readJsonRequest } from "../src/json/json-requests.js";
-import { ROUTES } from "../src/json/routes.js";
-import { plainRangeOf } from "../src/kv/plain-range.js";
-import { decodeTxn } from "../src/kv/txn-decoder.js";
-import { Bed } from "./bed.js";
-import { callerOf } from "./plain-users.js";
+import { readJsonRequest } from "../../src/etcd/json/json-requests.ts";
+import { ROUTES } from "../../src/etcd/json/routes.ts";
+import { plainRangeOf } from "../../src/etcd/kv/plain-range.ts";
+import { decodeTxn } from "../../src/etcd/kv/txn-decoder.ts";
+import { startCluster } from "../../src/member/node/driver/testing/start-kv-node.ts";
+import { ANONYMOUS, type Caller } from "../../src/member/node/kv-node/caller.ts";
+import {
+  Auth,
+  fromJson,
+  KV,
+  type TxnRequest,
+  TxnRequestSchema,
+} from "../../src/wire/proto/etcd.ts";
+import { create, fromBinary, toBinary } from "../../src/wire/proto/index.ts";
+import { field, filled } from "../../tools/faults/costly-requests/shapes.mjs";
+import { Bed } from "./bed.ts";
+import { callerOf } from "./plain-users.ts";
 
 const times = <T>(length: number, make: (at: number) => T): T[] =>
   Array.from({ length }, (_, at) => make(at));

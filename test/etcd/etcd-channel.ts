@@ -1,8 +1,15 @@
-import { DECODE_OPTIONS } from "@d-engine/node";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { type CallHeaders, callStatusName, type NodeChannel } from "@d-engine/rpc";
-import type { CallResult, EtcdLike, Method, Stream } from "./bed.js";
+import { DECODE_OPTIONS } from "../../src/member/node/streams/decode-request.ts";
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "../../src/wire/proto/index.ts";
+import { callStatusName } from "../../src/wire/rpc/call-status.ts";
+import type { CallHeaders, NodeChannel } from "../../src/wire/rpc/call-types.ts";
+import type { CallResult, EtcdLike, Method, Stream } from "./bed.ts";
 
 /** A client for etcd, or for a node that serves the etcd API. */
 export class EtcdChannel implements EtcdLike {

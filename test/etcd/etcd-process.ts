@@ -3,10 +3,10 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { nodeChannel } from "@d-engine/client/internal";
-import { freePort, Program } from "@d-engine/harness";
-import type { NodeChannel } from "@d-engine/rpc";
-import { EtcdChannel } from "./etcd-channel.js";
+import { nodeChannel } from "../../src/client/connections/default-ports.ts";
+import type { NodeChannel } from "../../src/wire/rpc/call-types.ts";
+import { freePort, Program } from "../../tools/harness/index.ts";
+import { EtcdChannel } from "./etcd-channel.ts";
 
 /** Whether any version of etcd is installed. */
 export const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;

@@ -1,18 +1,18 @@
-import { runToCompletion } from "@d-engine/kv";
-import { ANONYMOUS } from "@d-engine/node";
-import { create, type DescMessage, fromBinary } from "@d-engine/proto";
-import { KV, type TxnRequest, toJson } from "@d-engine/proto/etcd";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { readJsonRequest } from "../src/json/json-requests.js";
-import { InvalidJson } from "../src/json/json-tokens.js";
-import { ROUTES } from "../src/json/routes.js";
-import { Bed, type HttpResult } from "./bed.js";
-import { isEitherError } from "./comparable.js";
-import { EtcdProcess, hasReference } from "./etcd-process.js";
-import { type Draw, JsonSpelling } from "./json-spelling.js";
-import { oddSteps } from "./odd-requests.js";
-import { steps } from "./requests.js";
+import { readJsonRequest } from "../../src/etcd/json/json-requests.ts";
+import { InvalidJson } from "../../src/etcd/json/json-tokens.ts";
+import { ROUTES } from "../../src/etcd/json/routes.ts";
+import { ANONYMOUS } from "../../src/member/node/kv-node/caller.ts";
+import { runToCompletion } from "../../src/store/kv/parts.ts";
+import { KV, type TxnRequest, toJson } from "../../src/wire/proto/etcd.ts";
+import { create, type DescMessage, fromBinary } from "../../src/wire/proto/index.ts";
+import { Bed, type HttpResult } from "./bed.ts";
+import { isEitherError } from "./comparable.ts";
+import { EtcdProcess, hasReference } from "./etcd-process.ts";
+import { type Draw, JsonSpelling } from "./json-spelling.ts";
+import { oddSteps } from "./odd-requests.ts";
+import { steps } from "./requests.ts";
 
 /**
  * The documented cases in which d-engine refuses what etcd accepts: an unknown enum name, and a put

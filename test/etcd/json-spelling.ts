@@ -1,6 +1,6 @@
-import type { DescMessage } from "@d-engine/proto";
-import { ScalarType } from "@d-engine/proto/etcd";
-import type { Field } from "../src/json/json-values.js";
+import type { Field } from "../../src/etcd/json/json-values.ts";
+import { ScalarType } from "../../src/wire/proto/etcd.ts";
+import type { DescMessage } from "../../src/wire/proto/index.ts";
 
 /** Returns a random integer from 0 to `count - 1`. */
 export type Draw = (count: number) => number;

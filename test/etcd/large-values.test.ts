@@ -1,8 +1,8 @@
-import { KV } from "@d-engine/proto/etcd";
 import { expect, it, vi } from "vitest";
-import { PagedMachine } from "../../kv/test/paged-machine.js";
-import { EtcdNode } from "../src/etcd-node.js";
-import { Bed } from "./bed.js";
+import { EtcdNode } from "../../src/etcd/etcd-node.ts";
+import { KV } from "../../src/wire/proto/etcd.ts";
+import { PagedMachine } from "../kv/paged-machine.ts";
+import { Bed } from "./bed.ts";
 
 const all = { key: Buffer.from("a"), rangeEnd: Buffer.from("z") };
 const deletion = { ...all, prevKv: true };

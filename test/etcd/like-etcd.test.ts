@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { Bed } from "./bed.js";
-import { comparable, plain } from "./comparable.js";
-import { EtcdProcess, hasReference } from "./etcd-process.js";
-import { oddSteps } from "./odd-requests.js";
-import { steps } from "./requests.js";
+import { Bed } from "./bed.ts";
+import { comparable, plain } from "./comparable.ts";
+import { EtcdProcess, hasReference } from "./etcd-process.ts";
+import { oddSteps } from "./odd-requests.ts";
+import { steps } from "./requests.ts";
 
 /** Both servers get the same requests from the start, so their revisions match. */
 it.runIf(hasReference)(

@@ -1,8 +1,8 @@
-import { create, type DescMessage, type MessageInitShape } from "@d-engine/proto";
-import { Election, KV, Lease, Lock } from "@d-engine/proto/etcd";
 import * as fc from "fast-check";
-import type { Method } from "./bed.js";
-import { type StepAt, stepOf } from "./requests.js";
+import { Election, KV, Lease, Lock } from "../../src/wire/proto/etcd.ts";
+import { create, type DescMessage, type MessageInitShape } from "../../src/wire/proto/index.ts";
+import type { Method } from "./bed.ts";
+import { type StepAt, stepOf } from "./requests.ts";
 
 const [int64Min, int64Max] = [-(2n ** 63n), 2n ** 63n - 1n];
 const numbers = fc.constantFrom(0n, 0n, 1n, -1n, -5n, 2n ** 53n + 1n, int64Min, int64Max);

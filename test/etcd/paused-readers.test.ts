@@ -1,6 +1,6 @@
-import { KV, Maintenance } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
-import { Bed } from "./bed.js";
+import { KV, Maintenance } from "../../src/wire/proto/etcd.ts";
+import { Bed } from "./bed.ts";
 
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 

@@ -1,7 +1,9 @@
-import { keyToString } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { AuthState } from "@d-engine/kv";
-import type { Caller, KvNode, UserAccounts } from "@d-engine/node";
+import { EngineError } from "../../src/base/errors.ts";
+import type { Caller } from "../../src/member/node/kv-node/caller.ts";
+import type { KvNode } from "../../src/member/node/kv-node/kv-node.ts";
+import type { UserAccounts } from "../../src/member/node/streams/user-accounts.ts";
+import type { AuthState } from "../../src/store/kv/auth/auth-state.ts";
+import { keyToString } from "../../src/wire/codec/key-string.ts";
 
 type Node = Pick<KvNode, "auth">;
 

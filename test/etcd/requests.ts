@@ -1,4 +1,4 @@
-import type { DescMessage, MessageInitShape } from "@d-engine/proto";
+import * as fc from "fast-check";
 import {
   type Compare_CompareResult,
   type Compare_CompareTarget,
@@ -14,9 +14,9 @@ import {
   type RangeRequestSchema,
   type RequestOpSchema,
   type TxnRequestSchema,
-} from "@d-engine/proto/etcd";
-import * as fc from "fast-check";
-import type { CallResult, EtcdLike, Method } from "./bed.js";
+} from "../../src/wire/proto/etcd.ts";
+import type { DescMessage, MessageInitShape } from "../../src/wire/proto/index.ts";
+import type { CallResult, EtcdLike, Method } from "./bed.ts";
 
 type Range = MessageInitShape<typeof RangeRequestSchema>;
 type Put = MessageInitShape<typeof PutRequestSchema>;

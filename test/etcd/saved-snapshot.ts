@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { Maintenance, type SnapshotResponse } from "@d-engine/proto/etcd";
-import type { FileBytes } from "../src/bolt/bolt-reader.js";
-import type { Bed } from "./bed.js";
+import type { FileBytes } from "../../src/etcd/bolt/bolt-reader.ts";
+import { Maintenance, type SnapshotResponse } from "../../src/wire/proto/etcd.ts";
+import type { Bed } from "./bed.ts";
 
 /** Returns the bytes that `etcdctl snapshot save` would write. */
 export async function savedSnapshot(bed: Bed): Promise<Buffer> {

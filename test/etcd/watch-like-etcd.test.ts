@@ -1,17 +1,17 @@
-import type { MessageInitShape } from "@d-engine/proto";
+import * as fc from "fast-check";
+import { expect, it, vi } from "vitest";
 import {
   KV,
   Watch,
   type WatchCreateRequest_FilterType,
   type WatchCreateRequestSchema,
   type WatchResponse,
-} from "@d-engine/proto/etcd";
-import * as fc from "fast-check";
-import { expect, it, vi } from "vitest";
-import { Bed, type EtcdLike, type Stream } from "./bed.js";
-import { plain } from "./comparable.js";
-import { EtcdProcess, hasReference } from "./etcd-process.js";
-import { changes } from "./requests.js";
+} from "../../src/wire/proto/etcd.ts";
+import type { MessageInitShape } from "../../src/wire/proto/index.ts";
+import { Bed, type EtcdLike, type Stream } from "./bed.ts";
+import { plain } from "./comparable.ts";
+import { EtcdProcess, hasReference } from "./etcd-process.ts";
+import { changes } from "./requests.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
 

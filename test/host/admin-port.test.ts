@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../src/embedded-engine.js";
+import { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
 
 let dataDir: string;
 beforeEach(() => {

@@ -1,13 +1,18 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type ConnectOptions, connect, connectAdmin, isEngineError } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { type ThreeEngines, threeEngines } from "./three-engines.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import {
+  type ConnectOptions,
+  connect,
+  connectAdmin,
+  isEngineError,
+} from "../../src/client/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { type ThreeEngines, threeEngines } from "./three-engines.ts";
 
 let folder: string;
 let cluster: ThreeEngines;

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { readyEngine, temporaryDirectory } from "./engine-in.js";
+import { readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 // This test runs the build output, so build first.
 const program = join(import.meta.dirname, "../../../tools/faults/awaited-calls-main.mjs");

@@ -1,9 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { loopbackService, refuse } from "../../backup/test/loopback-service.js";
 import {
   EmbeddedEngine,
   type Engine,
@@ -11,8 +9,10 @@ import {
   SharedEngine,
   StandaloneEngine,
   ThreadedEngine,
-} from "../src/index.js";
-import { command, keptLines } from "./backup-tools.js";
+} from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { loopbackService, refuse } from "../backup/loopback-service.ts";
+import { command, keptLines } from "./backup-tools.ts";
 
 const keys = { accessKeyId: "the-id", secretAccessKey: "the-secret" };
 const patiently = { timeout: 30_000, interval: 10 };

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { NodeProcesses } from "./node-processes.js";
+import { connect } from "../../src/client/index.ts";
+import { NodeProcesses } from "./node-processes.ts";
 
 describe("a backup of a three-node cluster", () => {
   let source: NodeProcesses;

@@ -1,12 +1,12 @@
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
-import { queue } from "@d-engine/jobs";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { checkHealth } from "../src/console.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { command, keptLines, restoredKeys } from "./backup-tools.js";
+import { checkHealth } from "../../src/host/console.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { command, keptLines, restoredKeys } from "./backup-tools.ts";
 
 let folder: string;
 beforeEach(() => {

@@ -1,8 +1,8 @@
 import { expect } from "vitest";
-import type { CliIo } from "../src/cli/cli-io.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
+import type { CliIo } from "../../src/cli/cli-io.ts";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { capture } from "./captured-io.ts";
 
 /** Runs a command in this process, with only these variables. */
 export async function command(environment: CliIo["environment"], ...args: string[]) {

@@ -4,10 +4,10 @@
 import { EventEmitter, once } from "node:events";
 import { writeSync } from "node:fs";
 import { Queue, Worker } from "bullmq";
-import { bullmqBackend } from "../../../lib/adapters/bullmq.cjs";
-import { withLock } from "../../../lib/coordination.cjs";
-import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../../../lib/index.cjs";
-import { queue } from "../../../lib/jobs.cjs";
+import { bullmqBackend } from "../../lib/adapters/bullmq.cjs";
+import { withLock } from "../../lib/coordination.cjs";
+import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../../lib/index.cjs";
+import { queue } from "../../lib/jobs.cjs";
 
 const { kind = "SharedEngine", dataDir, name, ttlMs, job } = JSON.parse(process.argv[2]);
 const say = (line) => writeSync(1, `${line}\n`);

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { ended } from "./shared-processes.js";
+import { ended } from "./shared-processes.ts";
 
 /**
  * The most calls of our own functions that one operation of a guest may cost. Applications rarely

@@ -1,5 +1,5 @@
 import { Readable, Writable } from "node:stream";
-import type { CliIo } from "../src/cli/cli-io.js";
+import type { CliIo } from "../../src/cli/cli-io.ts";
 
 /** The captured output of a command. */
 export interface Captured {

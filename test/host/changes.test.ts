@@ -1,7 +1,7 @@
-import { Changes } from "@d-engine/client/internal";
 import { describe, expect, it } from "vitest";
-import { ScriptedLeaders } from "../src/testing/leader-source.js";
-import { readyEngine } from "./engine-in.js";
+import { Changes } from "../../src/client/api/changes.ts";
+import { ScriptedLeaders } from "../../src/host/testing/leader-source.ts";
+import { readyEngine } from "./engine-in.ts";
 
 describe("Changes", () => {
   it("yields the current leader first, and only the latest leader to a slow reader", async () => {

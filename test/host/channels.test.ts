@@ -1,15 +1,15 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { channel, type Subscription } from "@d-engine/coordination";
-import { listen } from "@d-engine/coordination/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine } from "../src/embedded-engine.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { SharedEngine } from "../src/shared/shared-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { engineKinds } from "./engine-kinds.js";
-import { threeEngines } from "./three-engines.js";
+import { connect } from "../../src/client/index.ts";
+import { listen } from "../../src/coordination/channel/listen.ts";
+import { channel, type Subscription } from "../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { SharedEngine } from "../../src/host/shared/shared-engine.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { engineKinds } from "./engine-kinds.ts";
+import { threeEngines } from "./three-engines.ts";
 
 const message = (value: unknown) => ({ kind: "message", value });
 const missed = { kind: "missed" };

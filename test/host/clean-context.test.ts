@@ -1,18 +1,25 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import type { EngineClient } from "@d-engine/client";
-import { inCleanContext } from "@d-engine/client/internal";
-import { channel, runAsLeader, type Schedule, schedule, withLock } from "@d-engine/coordination";
-import { CopyGroup, listen } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
 import { Queue, Worker } from "bullmq";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { bullmqBackend } from "../src/adapters/bullmq.js";
-import { unstorageDriver } from "../src/adapters/unstorage.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { queue } from "../src/jobs.js";
-import { simulate } from "../src/testing.js";
+import { bullmqBackend } from "../../src/adapters/bullmq/index.ts";
+import { unstorageDriver } from "../../src/adapters/unstorage/index.ts";
+import { EngineError } from "../../src/base/errors.ts";
+import { inCleanContext } from "../../src/client/api/clean-context.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { listen } from "../../src/coordination/channel/listen.ts";
+import {
+  channel,
+  runAsLeader,
+  type Schedule,
+  schedule,
+  withLock,
+} from "../../src/coordination/index.ts";
+import { CopyGroup } from "../../src/coordination/internal/copy-group.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { simulate } from "../../src/testing/index.ts";
 
 const request = new AsyncLocalStorage<string>();
 const everySecond = "* * * * * *";

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { create, toBinary } from "@d-engine/proto";
-import { PutRequestSchema } from "@d-engine/proto/etcd";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { threeEngines } from "./three-engines.js";
+import { connect } from "../../src/client/index.ts";
+import { PutRequestSchema } from "../../src/wire/proto/etcd.ts";
+import { create, toBinary } from "../../src/wire/proto/index.ts";
+import { threeEngines } from "./three-engines.ts";
 
 async function startCluster() {
   const root = mkdtempSync(join(tmpdir(), "d-engine-"));

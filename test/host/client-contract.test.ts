@@ -2,14 +2,20 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { MessageChannel } from "node:worker_threads";
-import type { PagesOptions } from "@d-engine/client";
-import { connect, type EngineClient, type Watch, type WatchEvent } from "@d-engine/client";
-import { channel } from "@d-engine/coordination";
-import { ThreadClient, ThreadLink } from "@d-engine/server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { HostElection } from "../src/shared/host-election.js";
-import { ReplacedHost } from "./replaced-host.js";
-import { type ThreeEngines, threeEngines } from "./three-engines.js";
+import {
+  connect,
+  type EngineClient,
+  type PagesOptions,
+  type Watch,
+  type WatchEvent,
+} from "../../src/client/index.ts";
+import { channel } from "../../src/coordination/index.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { ThreadClient } from "../../src/member/server/thread/thread-client.ts";
+import { ThreadLink } from "../../src/member/server/thread/thread-link.ts";
+import { ReplacedHost } from "./replaced-host.ts";
+import { type ThreeEngines, threeEngines } from "./three-engines.ts";
 
 /**
  * The contract that every client must satisfy, regardless of transport. All tests share one cluster

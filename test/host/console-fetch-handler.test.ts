@@ -1,16 +1,16 @@
 import { once } from "node:events";
 import { Agent, createServer, request as send } from "node:http";
 import { text } from "node:stream/consumers";
-import { connectLazily } from "@d-engine/client";
-import { realTime } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import { getRequestListener } from "@hono/node-server";
 import { Hono } from "hono";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { type ConsoleHandlerOptions, consoleFetchHandler } from "../src/console.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { base64 } from "./console-call.js";
-import { listenOn } from "./mounted-app.js";
+import { realTime } from "../../src/base/timing/real-time.ts";
+import { connectLazily } from "../../src/client/index.ts";
+import { type ConsoleHandlerOptions, consoleFetchHandler } from "../../src/host/console.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { base64 } from "./console-call.ts";
+import { listenOn } from "./mounted-app.ts";
 
 let engine: EmbeddedEngine;
 beforeEach(async () => {

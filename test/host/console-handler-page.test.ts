@@ -1,20 +1,20 @@
 import { once } from "node:events";
 import { createServer, request as forward, type Server } from "node:http";
-import { schedule, tryLock } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { getRequestListener } from "@hono/node-server";
 import type { RequestHandler } from "express";
 import { Hono } from "hono";
 import { mount } from "hono/mount";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { gate } from "../../jobs/test/engine-bed.js";
-import { consoleFetchHandler, consoleHandler } from "../src/console.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { type Browser, hasChromium, openBrowser } from "./chromium.js";
-import { base64 } from "./console-call.js";
-import { express } from "./load-express.js";
-import { listenOn, putMissedSchedule, putStuckLock } from "./mounted-app.js";
+import { schedule, tryLock } from "../../src/coordination/index.ts";
+import { consoleFetchHandler, consoleHandler } from "../../src/host/console.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
+import { gate } from "../jobs/engine-bed.ts";
+import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
+import { base64 } from "./console-call.ts";
+import { express } from "./load-express.ts";
+import { listenOn, putMissedSchedule, putStuckLock } from "./mounted-app.ts";
 
 const markup = "<b>x</b>\u202e";
 const shown = String.raw`<b>x</b>\u202e`;
@@ -75,7 +75,7 @@ describe.skipIf(!hasChromium)("the console inside an application (needs Chromium
   }
 
   beforeAll(async () => {
-    await ensureBuilt(["packages/console/web"]);
+    await ensureBuilt(["src/console/web"]);
     engine = await EmbeddedEngine.startInMemory();
     const application = express()
       .use(openCors, express.json())

@@ -2,24 +2,24 @@ import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { realTime } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import Fastify, { type FastifyRequest } from "fastify";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
-import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import type { StoreContext } from "../../console/src/api/call.js";
-import { STORE_CALLS } from "../../console/src/api/calls.js";
-import { consoleHandler } from "../src/console.js";
-import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../src/index.js";
-import { base64, consoleCall } from "./console-call.js";
-import { scratchFolder, small } from "./engine-processes.js";
-import { express } from "./load-express.js";
-import { listenOn } from "./mounted-app.js";
+import { realTime } from "../../src/base/timing/real-time.ts";
+import { connect } from "../../src/client/index.ts";
+import type { StoreContext } from "../../src/console/api/call.ts";
+import { STORE_CALLS } from "../../src/console/api/calls.ts";
+import { consoleHandler } from "../../src/host/console.ts";
+import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../../src/index.ts";
+import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
+import { freePort } from "../../tools/harness/index.ts";
+import { base64, consoleCall } from "./console-call.ts";
+import { scratchFolder, small } from "./engine-processes.ts";
+import { express } from "./load-express.ts";
+import { listenOn } from "./mounted-app.ts";
 
 let engine: EmbeddedEngine;
 beforeAll(async () => {
-  await ensureBuilt(["packages/console/web"]);
+  await ensureBuilt(["src/console/web"]);
   engine = await EmbeddedEngine.startInMemory();
   const run = (_: unknown, { withAdmin }: StoreContext) => withAdmin((admin) => admin.status());
   (STORE_CALLS as Map<string, unknown>).set("/api/admin", {

@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { tryLock, withLock } from "@d-engine/coordination";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { reportSkipped } from "../../../tools/checks/interop/foreign-client.js";
-import type { EmbeddedEngine } from "../src/index.js";
-import { type Browser, hasChromium, openBrowser } from "./chromium.js";
-import { type ThreeEngines, threeEngines } from "./three-engines.js";
+import { tryLock, withLock } from "../../src/coordination/index.ts";
+import type { EmbeddedEngine } from "../../src/index.ts";
+import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
+import { reportSkipped } from "../../tools/checks/interop/foreign-client.ts";
+import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
+import { type ThreeEngines, threeEngines } from "./three-engines.ts";
 
 if (!hasChromium) reportSkipped("a browser", "no chromium (Debian: chromium)");
 
@@ -22,7 +22,7 @@ describe.skipIf(!hasChromium)("the console in a browser (needs Chromium)", () =>
   const dialogs: string[] = [];
 
   beforeAll(async () => {
-    await ensureBuilt(["packages/console/web"]);
+    await ensureBuilt(["src/console/web"]);
     folder = mkdtempSync(join(tmpdir(), "console-page-"));
     // On a busy machine, calls may have to wait for an election.
     const waits = { requestTimeoutMs: 60_000 };

@@ -1,11 +1,14 @@
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
-import { Console, type ConsoleLevel } from "@d-engine/console";
-import { resolveSettings, silentLogger, startKvNode } from "@d-engine/server";
 import { describe, expect, it } from "vitest";
-import { reportsSlowLoop } from "./busy-machine.js";
-import { base64, consoleCall } from "./console-call.js";
-import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import type { ConsoleLevel } from "../../src/console/api-types.ts";
+import { Console } from "../../src/console/console.ts";
+import { resolveSettings } from "../../src/member/server/settings/options.ts";
+import { startKvNode } from "../../src/member/server/start-kv-node.ts";
+import { reportsSlowLoop } from "./busy-machine.ts";
+import { base64, consoleCall } from "./console-call.ts";
+import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 const adminListen = "127.0.0.1:0";
 

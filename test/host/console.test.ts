@@ -1,16 +1,16 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { schedule, tryLock } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { callsOf } from "../../console/src/api/calls.js";
-import type { QueuesAnswer } from "../../console/src/api-types.js";
-import type { Overview } from "../../console/src/cluster/overview.js";
-import type { EmbeddedEngine } from "../src/index.js";
-import { base64, consoleCall, consoleFetch } from "./console-call.js";
-import { type ThreeEngines, threeEngines } from "./three-engines.js";
-import { addFailed } from "./troubled-queue.js";
+import { callsOf } from "../../src/console/api/calls.ts";
+import type { QueuesAnswer } from "../../src/console/api-types.ts";
+import type { Overview } from "../../src/console/cluster/overview.ts";
+import { schedule, tryLock } from "../../src/coordination/index.ts";
+import type { EmbeddedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { base64, consoleCall, consoleFetch } from "./console-call.ts";
+import { type ThreeEngines, threeEngines } from "./three-engines.ts";
+import { addFailed } from "./troubled-queue.ts";
 
 let folder: string;
 let cluster: ThreeEngines;

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../src/index.js";
-import { command, keptLines, restoredKeys } from "./backup-tools.js";
-import { SharedProcesses } from "./shared-processes.js";
-import { threeEngines } from "./three-engines.js";
+import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../../src/index.ts";
+import { command, keptLines, restoredKeys } from "./backup-tools.ts";
+import { SharedProcesses } from "./shared-processes.ts";
+import { threeEngines } from "./three-engines.ts";
 
 let folder: string;
 let backupTo: string;

@@ -1,7 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type EngineClient } from "@d-engine/client";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { rateLimitStore } from "../../src/adapters/express-rate-limit/index.ts";
+import { resolveConnectOptions } from "../../src/client/connections/connect-options.ts";
+import { grpcPorts } from "../../src/client/connections/default-ports.ts";
+import { NodeConnections } from "../../src/client/connections/node-connections.ts";
+import { connect, type EngineClient } from "../../src/client/index.ts";
 import type {
   TransportCallOptions,
   TransportMethod,
@@ -9,7 +14,8 @@ import type {
   TransportStreamKind,
   TransportStreamOptions,
   TransportStreamRequestOf,
-} from "@d-engine/client/internal";
+} from "../../src/client/protocol/client-transport.ts";
+import { connectOver } from "../../src/client/remote/connect.ts";
 import {
   counter,
   elect,
@@ -20,15 +26,9 @@ import {
   transact,
   tryLock,
   withLock,
-} from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { resolveConnectOptions } from "../../client/src/connections/connect-options.js";
-import { grpcPorts } from "../../client/src/connections/default-ports.js";
-import { NodeConnections } from "../../client/src/connections/node-connections.js";
-import { connectOver } from "../../client/src/remote/connect.js";
-import { rateLimitStore } from "../src/adapters/express-rate-limit.js";
-import { EmbeddedEngine } from "../src/index.js";
+} from "../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** Tests the coordination recipes against a real node, both embedded and over the network. */
 

@@ -9,9 +9,9 @@ await inspector.post("Profiler.enable");
 // Counting must start before the code is compiled. It also keeps V8 from inlining calls.
 await inspector.post("Profiler.startPreciseCoverage", { callCount: true });
 
-const { SharedEngine } = await import("../../../lib/index.cjs");
-const { withLock } = await import("../../../lib/coordination.cjs");
-const { queue } = await import("../../../lib/jobs.cjs");
+const { SharedEngine } = await import("../../lib/index.cjs");
+const { withLock } = await import("../../lib/coordination.cjs");
+const { queue } = await import("../../lib/jobs.cjs");
 
 const engine = await SharedEngine.start({ dataDir: process.argv[2] });
 const client = engine.client();

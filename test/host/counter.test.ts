@@ -1,13 +1,13 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import type { EngineClient } from "@d-engine/client";
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { counter } from "@d-engine/coordination";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { SharedEngine } from "../src/shared/shared-engine.js";
-import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
-import { freeAddress } from "./used-directories.js";
+import type { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { counter } from "../../src/coordination/index.ts";
+import { SharedEngine } from "../../src/host/shared/shared-engine.ts";
+import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
+import { freeAddress } from "./used-directories.ts";
 
 const key = "_coordination/counter/n/value";
 

@@ -1,7 +1,9 @@
-import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
-import { EmbeddedEngine, EngineError, type LogIndex, type StateMachine } from "../src/index.js";
-import { temporaryDirectory } from "./engine-in.js";
+import { EmbeddedEngine, EngineError, type LogIndex, type StateMachine } from "../../src/index.ts";
+import { MemoryStorage } from "../../src/store/storage/memory/memory-storage.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { nodeFileStorage } from "../../src/store/storage/node/open-file-storage.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 
 class Counter implements StateMachine<number> {
   lastApplied = 0 as LogIndex;

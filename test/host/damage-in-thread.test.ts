@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { SharedEngine } from "../src/index.js";
-import { damagedStore } from "./damaged-store.js";
+import { SharedEngine } from "../../src/index.ts";
+import { damagedStore } from "./damaged-store.ts";
 
 describe("A lone node with a damaged page", () => {
   it("keeps running in a thread after a snapshot has found it, and warns the application", async () => {

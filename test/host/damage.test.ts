@@ -1,13 +1,13 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { checkHealth } from "../src/check-health.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { type Engine, SharedEngine } from "../src/index.js";
-import { nodeElectionDeps } from "../src/shared/election-deps.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { capture } from "./captured-io.js";
-import { damagedStore } from "./damaged-store.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { checkHealth } from "../../src/host/check-health.ts";
+import { nodeElectionDeps } from "../../src/host/shared/election-deps.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { type Engine, SharedEngine } from "../../src/index.ts";
+import { capture } from "./captured-io.ts";
+import { damagedStore } from "./damaged-store.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 const corruption = { code: "DATA_CORRUPTION", outcome: "rejected" };
 const damageOf = async (engine: Engine) => (await engine.admin.status()).damage;

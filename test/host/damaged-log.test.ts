@@ -1,8 +1,8 @@
 import { closeSync, cpSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { keptLines, restoredKeys } from "./backup-tools.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { keptLines, restoredKeys } from "./backup-tools.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 /** Starts an engine whose log has a damaged write that has not been uploaded. */
 async function withDamagedLog() {

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished, vi } from "vitest";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 /** Returns a store in which the page of `users/150` is damaged, and the warnings from now on. */
 export async function damagedStore(settings = {}) {

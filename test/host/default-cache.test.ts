@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { defaultCacheBytes } from "../../server/src/settings/store-quota.js";
-import { EmbeddedEngine } from "../src/index.js";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { defaultCacheBytes } from "../../src/member/server/settings/store-quota.ts";
 
 const MIB = 2 ** 20;
 

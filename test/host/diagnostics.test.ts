@@ -4,8 +4,7 @@ import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import type { DiagnosticsEvents } from "../src/index.js";
-import { EmbeddedEngine } from "../src/index.js";
+import { type DiagnosticsEvents, EmbeddedEngine } from "../../src/index.ts";
 
 it("publishes engine events on node:diagnostics_channel", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "diagnostics-"));

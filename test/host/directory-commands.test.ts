@@ -1,14 +1,14 @@
 import { existsSync, readFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";
-import { freePort, removeInUse } from "@d-engine/harness";
 import type { Command } from "commander";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { buildProgram, runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { command, filesIn, scratchFolder, small } from "./engine-processes.js";
-import { threeEngines } from "./three-engines.js";
+import { buildProgram, runCli } from "../../src/cli/run-cli.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { freePort, removeInUse } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { command, filesIn, scratchFolder, small } from "./engine-processes.ts";
+import { threeEngines } from "./three-engines.ts";
 
 async function run(args: readonly string[], stdin = "") {
   const { io, result } = capture(stdin, { D_ENGINE_NEW_PASSWORD: "secret" });

@@ -1,17 +1,17 @@
 import { get } from "node:http";
 import { join } from "node:path";
-import { freePort, NodeProcess, removeInUse } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { buildProgram, runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { type Browser, hasChromium, openBrowser } from "./chromium.js";
-import { base64, consoleCall } from "./console-call.js";
-import { command, scratchFolder, small } from "./engine-processes.js";
-import { ended } from "./shared-processes.js";
-import { TRICKY, troubledQueue } from "./troubled-queue.js";
-import { startWatchedApp, type WatchedApp } from "./watched-app.js";
+import { buildProgram, runCli } from "../../src/cli/run-cli.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
+import { freePort, NodeProcess, removeInUse } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
+import { base64, consoleCall } from "./console-call.ts";
+import { command, scratchFolder, small } from "./engine-processes.ts";
+import { ended } from "./shared-processes.ts";
+import { TRICKY, troubledQueue } from "./troubled-queue.ts";
+import { startWatchedApp, type WatchedApp } from "./watched-app.ts";
 
 /** Waits for the URL that a console prints. */
 async function served(running: NodeProcess) {
@@ -115,7 +115,7 @@ describe("d-engine console next to an application", () => {
     }
 
     beforeAll(async () => {
-      await ensureBuilt(["packages/console/web"]);
+      await ensureBuilt(["src/console/web"]);
       browser = await openBrowser();
       // The console serves only a bundle, but some tests call single modules.
       await browser.page.context().route("**/modules/*.js", (route, request) => {

@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import type { EngineProcess } from "../../../tools/faults/chaos/ownership/engine-process.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { scratchFolder, small, startedProcess } from "./engine-processes.js";
+import { EmbeddedEngine } from "../../src/index.ts";
+import type { EngineProcess } from "../../tools/faults/chaos/ownership/engine-process.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { scratchFolder, small, startedProcess } from "./engine-processes.ts";
 
 /** Copies a directory while its process is suspended, like a volume snapshot. */
 function copy(flags: string, from: string, user: EngineProcess): string {

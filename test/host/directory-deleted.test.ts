@@ -8,10 +8,10 @@ import {
   symlinkSync,
 } from "node:fs";
 import { join } from "node:path";
-import { freePort, removeInUse as remove } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { command, filesIn, scratchFolder, small, startedProcess } from "./engine-processes.js";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { freePort, removeInUse as remove } from "../../tools/harness/index.ts";
+import { command, filesIn, scratchFolder, small, startedProcess } from "./engine-processes.ts";
 
 const lost = { code: "DATA_DIR_LOST" };
 const empty = (path: string): void => {

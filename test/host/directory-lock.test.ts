@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer, Server, Socket } from "node:net";
 import { join } from "node:path";
-import { removeInUse } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { removeInUse } from "../../tools/harness/index.ts";
 import {
   engineProcess,
   inNamespaces,
@@ -12,7 +12,7 @@ import {
   small,
   startedProcess,
   whyNoNamespaces,
-} from "./engine-processes.js";
+} from "./engine-processes.ts";
 
 const locked = { code: "DATA_DIR_LOCKED" };
 

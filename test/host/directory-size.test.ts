@@ -1,9 +1,9 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine, type EngineConfig, SharedEngine } from "../src/index.js";
-import { temporaryDirectory } from "./engine-in.js";
+import { EmbeddedEngine, type EngineConfig, SharedEngine } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 
 /** Returns the total size of a directory's files. A running engine may remove some meanwhile. */
 function bytesIn(directory: string): number {

@@ -12,9 +12,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine } from "../src/index.js";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { ROOT } from "../../tools/harness/index.ts";
 import {
   command,
   filesIn,
@@ -23,8 +23,8 @@ import {
   small,
   startedProcess,
   whyNoNamespaces,
-} from "./engine-processes.js";
-import { anotherUser } from "./shared-processes.js";
+} from "./engine-processes.ts";
+import { anotherUser } from "./shared-processes.ts";
 
 /** Creates a project folder with d-engine installed and `program` in `app.mjs`. */
 function project(program: string): string {

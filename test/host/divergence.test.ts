@@ -1,14 +1,14 @@
 import { cpSync, readdirSync, rmSync } from "node:fs";
-import { freePort } from "@d-engine/harness";
-import type { KvStore } from "@d-engine/kv/internal";
-import type { KvNode } from "@d-engine/node";
-import { RejoinRequired } from "@d-engine/server/internal";
 import { describe, expect, it } from "vitest";
-import { rejoining } from "../src/cli/node-lifetime.js";
-import { runCli } from "../src/cli/run-cli.js";
-import type { EmbeddedEngine, EngineConfig } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { rejoining } from "../../src/cli/node-lifetime.ts";
+import { runCli } from "../../src/cli/run-cli.ts";
+import type { EmbeddedEngine, EngineConfig } from "../../src/index.ts";
+import type { KvNode } from "../../src/member/node/kv-node/kv-node.ts";
+import { RejoinRequired } from "../../src/member/node/members/rejoin-required.ts";
+import type { KvStore } from "../../src/store/kv/kv-store.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 const ids = [1, 2, 3];
 

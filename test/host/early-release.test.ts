@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { acquireLock, tryLock } from "@d-engine/coordination";
 import { expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { scratchFolder } from "./engine-processes.js";
+import { RELEASE_TIMEOUT_MS } from "../../src/client/api/kv/release.ts";
+import { acquireLock, tryLock } from "../../src/coordination/index.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { scratchFolder } from "./engine-processes.ts";
 
 function worker(role: "host" | "script", dataDir: string) {
   const args = [join(import.meta.dirname, "release-worker.mjs"), role, dataDir];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { readyEngine } from "./engine-in.js";
+import { readyEngine } from "./engine-in.ts";
 
 const levels = ["linearizable", "lease", "eventual"] as const;
 

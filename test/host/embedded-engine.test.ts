@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../src/embedded-engine.js";
-import { isEngineError } from "../src/index.js";
-import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
+import { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { isEngineError } from "../../src/index.ts";
+import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 describe("EmbeddedEngine.start", () => {
   it("creates a single-voter cluster with random IDs in a fresh directory", async () => {

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   map,
   observe,
@@ -10,9 +11,8 @@ import {
   type Transaction,
   transact,
   withLock,
-} from "@d-engine/coordination";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { engineKinds } from "./engine-kinds.js";
+} from "../../src/coordination/index.ts";
+import { engineKinds } from "./engine-kinds.ts";
 
 // The contract of `Engine`. Threaded engines run the build output, so build first.
 

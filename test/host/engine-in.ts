@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import { EmbeddedEngine, type EngineConfig } from "../src/embedded-engine.js";
+import { EmbeddedEngine, type EngineConfig } from "../../src/host/embedded-engine.ts";
 
 /** Creates a directory that is removed after the test. */
 export function temporaryDirectory(): string {

@@ -1,9 +1,9 @@
 import { onTestFinished } from "vitest";
-import { EmbeddedEngine, type EngineConfig } from "../src/embedded-engine.js";
-import type { Engine } from "../src/engine.js";
-import { SharedEngine } from "../src/shared/shared-engine.js";
-import { ThreadedEngine } from "../src/thread/threaded-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { EmbeddedEngine, type EngineConfig } from "../../src/host/embedded-engine.ts";
+import type { Engine } from "../../src/host/engine.ts";
+import { SharedEngine } from "../../src/host/shared/shared-engine.ts";
+import { ThreadedEngine } from "../../src/host/thread/threaded-engine.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 type Settings = Omit<EngineConfig, "dataDir">;
 

@@ -2,12 +2,12 @@ import { spawnSync } from "node:child_process";
 import { lstatSync, mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NodeProcess } from "@d-engine/harness";
 import { onTestFinished } from "vitest";
 import {
   type EngineOptions,
   EngineProcess,
-} from "../../../tools/faults/chaos/ownership/engine-process.js";
+} from "../../tools/faults/chaos/ownership/engine-process.ts";
+import { NodeProcess } from "../../tools/harness/index.ts";
 
 /** Settings for small log files, which are quick to create and fill. */
 export const small = { segmentBytes: 64 * 1024, valueBytesMax: 8 * 1024 };

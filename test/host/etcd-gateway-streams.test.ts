@@ -6,11 +6,11 @@ import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { encodeFrame, OPCODE } from "../../server/src/wire/http1/web-socket-frames.js";
-import { maskedFrame } from "../../server/test/web-socket-frame.js";
-import { EmbeddedEngine } from "../src/index.js";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { encodeFrame, OPCODE } from "../../src/member/server/wire/http1/web-socket-frames.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { maskedFrame } from "../server/web-socket-frame.ts";
 
 const requestBytesMax = 4 * 1024 * 1024;
 const dataDir = mkdtempSync(join(tmpdir(), "etcd-gateway-"));

@@ -1,18 +1,19 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeChannel, systemClock } from "@d-engine/client/internal";
-import { EtcdClient, RevisionFeed } from "@d-engine/etcd";
-import { freePort, NodeProcess } from "@d-engine/harness";
-import { Auth, KV, Lease } from "@d-engine/proto/etcd";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import type { EtcdLike } from "../../etcd/test/bed.js";
-import { plain } from "../../etcd/test/comparable.js";
-import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
-import { EtcdProcess, hasEtcd, hasReference } from "../../etcd/test/etcd-process.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { type Captured, capture } from "./captured-io.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { systemClock } from "../../src/client/api/system-clock.ts";
+import { nodeChannel } from "../../src/client/connections/default-ports.ts";
+import { EtcdClient, RevisionFeed } from "../../src/etcd/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { Auth, KV, Lease } from "../../src/wire/proto/etcd.ts";
+import { freePort, NodeProcess } from "../../tools/harness/index.ts";
+import type { EtcdLike } from "../etcd/bed.ts";
+import { plain } from "../etcd/comparable.ts";
+import { EtcdChannel } from "../etcd/etcd-channel.ts";
+import { EtcdProcess, hasEtcd, hasReference } from "../etcd/etcd-process.ts";
+import { type Captured, capture } from "./captured-io.ts";
 
 /** A lease ID of the size that etcd generates. */
 const leaseId = 0x694d_95ab_12cd_34efn;

@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import { connect } from "node:http2";
-import { nodeChannel } from "@d-engine/client/internal";
-import { freePort } from "@d-engine/harness";
-import { create, fromBinary, type MessageInitShape, toBinary } from "@d-engine/proto";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { nodeChannel } from "../../src/client/connections/default-ports.ts";
+import { withEtcdDefaults } from "../../src/host/etcd-limits.ts";
+import { EmbeddedEngine, type EngineConfig } from "../../src/index.ts";
+import { callCapacity } from "../../src/member/server/wire/call-memory.ts";
 import {
   KV,
   Lease,
@@ -11,13 +13,12 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
   type TxnRequestSchema,
-} from "@d-engine/proto/etcd";
-import { type CallEnd, callStatusName } from "@d-engine/rpc";
-import { callCapacity } from "@d-engine/server/internal";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
-import { withEtcdDefaults } from "../src/etcd-limits.js";
-import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
+} from "../../src/wire/proto/etcd.ts";
+import { create, fromBinary, type MessageInitShape, toBinary } from "../../src/wire/proto/index.ts";
+import { callStatusName } from "../../src/wire/rpc/call-status.ts";
+import type { CallEnd } from "../../src/wire/rpc/call-types.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { EtcdChannel } from "../etcd/etcd-channel.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 type Range = MessageInitShape<typeof RangeRequestSchema>;

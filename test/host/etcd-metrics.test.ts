@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeChannel } from "@d-engine/client/internal";
-import { freePort } from "@d-engine/harness";
-import { KV, Maintenance, Watch } from "@d-engine/proto/etcd";
 import { expect, it, onTestFinished } from "vitest";
-import { EtcdChannel } from "../../etcd/test/etcd-channel.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { threeEngines } from "./three-engines.js";
+import { nodeChannel } from "../../src/client/connections/default-ports.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { KV, Maintenance, Watch } from "../../src/wire/proto/etcd.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { EtcdChannel } from "../etcd/etcd-channel.ts";
+import { threeEngines } from "./three-engines.ts";
 
 const key = Buffer.from("key");
 

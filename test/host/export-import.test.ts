@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Writable } from "node:stream";
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
-import { EmbeddedEngine, exportKeys, importKeys } from "../src/index.js";
-import { readyEngine, temporaryDirectory } from "./engine-in.js";
-import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { EmbeddedEngine, exportKeys, importKeys } from "../../src/index.ts";
+import { readyEngine, temporaryDirectory } from "./engine-in.ts";
+import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.ts";
 
 const hourMs = 3_600_000;
 const numbered = (count: number, value = "v") =>

@@ -1,12 +1,12 @@
-import { bullmqBackend } from "@d-engine/adapters/bullmq";
-import type { EngineClient } from "@d-engine/client";
-import { type Job, queue } from "@d-engine/jobs";
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine, importKeys } from "../src/index.js";
-import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.js";
-import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.js";
+import { bullmqBackend } from "../../src/adapters/bullmq/index.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { EmbeddedEngine, importKeys } from "../../src/index.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.ts";
+import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.ts";
 
 const dayMs = 86_400_000;
 const patiently = { timeout: 20_000 };

@@ -1,7 +1,7 @@
 import { Writable } from "node:stream";
-import type { EngineClient } from "@d-engine/client";
 import { onTestFinished } from "vitest";
-import { EmbeddedEngine, type ExportOptions, exportKeys } from "../src/index.js";
+import type { EngineClient } from "../../src/client/index.ts";
+import { EmbeddedEngine, type ExportOptions, exportKeys } from "../../src/index.ts";
 
 /** Starts an engine that is closed after the test. */
 export async function memoryEngine(

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { runProgram, WITH_BULLMQ } from "./framework-program.js";
+import { runProgram, WITH_BULLMQ } from "./framework-program.ts";
 
 const development = { env: { NODE_ENV: "development" } };
 const started = `const engine = await startEngine("./data");

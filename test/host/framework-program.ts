@@ -2,9 +2,9 @@ import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { expect, type TestContext } from "vitest";
-import { ended } from "./shared-processes.js";
+import { freePort } from "../../tools/harness/index.ts";
+import { ended } from "./shared-processes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const prelude = `import { once } from "node:events";

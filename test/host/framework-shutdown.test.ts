@@ -4,7 +4,7 @@ import { get } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
-import { runProgram } from "./framework-program.js";
+import { runProgram } from "./framework-program.ts";
 
 /** Its request waits for SIGUSR2 and then for a job. Another job lasts until the workers stop. */
 const application = (settings = "{}") => `

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { nodeElectionDeps } from "../src/shared/election-deps.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { ended } from "./shared-processes.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { nodeElectionDeps } from "../../src/host/shared/election-deps.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { ended } from "./shared-processes.ts";
 
 function newDirectory(): string {
   const root = mkdtempSync(join(tmpdir(), "d-engine-greedy-"));

@@ -2,9 +2,9 @@
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { withLock } from "../../../lib/coordination.cjs";
-import { EmbeddedEngine, SharedEngine } from "../../../lib/index.cjs";
-import { queue } from "../../../lib/jobs.cjs";
+import { withLock } from "../../lib/coordination.cjs";
+import { EmbeddedEngine, SharedEngine } from "../../lib/index.cjs";
+import { queue } from "../../lib/jobs.cjs";
 
 const [resource, dataDir, settings] = process.argv.slice(2);
 const say = (line) => fs.writeSync(1, `${JSON.stringify(line)}\n`);

@@ -2,11 +2,11 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { eachLine, freePort, ROOT, spawnScript } from "@d-engine/harness";
 import { expect, onTestFinished } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import { capture } from "./captured-io.js";
-import { scratchFolder } from "./engine-processes.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { eachLine, freePort, ROOT, spawnScript } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { scratchFolder } from "./engine-processes.ts";
 
 export interface Program {
   readonly child: ChildProcess;

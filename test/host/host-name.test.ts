@@ -1,9 +1,9 @@
-import { freePort } from "@d-engine/harness";
-import { silentLogger } from "@d-engine/server";
-import { thisHost } from "@d-engine/server/internal";
 import { afterEach, expect, it, vi } from "vitest";
-import { reportsSlowLoop } from "./busy-machine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import { thisHost } from "../../src/member/server/bootstrap/own-member.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { reportsSlowLoop } from "./busy-machine.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

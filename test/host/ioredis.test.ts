@@ -1,12 +1,12 @@
 import { once } from "node:events";
-import { redisClass } from "@d-engine/adapters/ioredis";
-import { connect, type EngineClient } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { many, redisBed } from "../../adapters/test/redis-bed.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { threeEngines } from "./three-engines.js";
+import { redisClass } from "../../src/adapters/ioredis/index.ts";
+import { EngineError } from "../../src/base/errors.ts";
+import { connect, type EngineClient } from "../../src/client/index.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { many, redisBed } from "../adapters/redis-bed.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { threeEngines } from "./three-engines.ts";
 
 /** Each client sends commands without awaiting them, and all change the same keys. */
 async function expectOneServer(clients: readonly EngineClient[]): Promise<void> {

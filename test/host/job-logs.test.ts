@@ -1,20 +1,20 @@
 import { join } from "node:path";
 import { Writable } from "node:stream";
-import { listSchedules, runScheduleNow, schedule } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { pino } from "pino";
 import { describe, expect, it, vi } from "vitest";
 import winston from "winston";
-import { bullmqBed, emitted } from "../../adapters/test/bullmq-bed.js";
-import { testEngine } from "../../jobs/test/engine-bed.js";
+import { listSchedules, runScheduleNow, schedule } from "../../src/coordination/index.ts";
 import {
   EmbeddedEngine,
   type Engine,
   type Logger,
   SharedEngine,
   ThreadedEngine,
-} from "../src/index.js";
-import { scratchFolder, small } from "./engine-processes.js";
+} from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { bullmqBed, emitted } from "../adapters/bullmq-bed.ts";
+import { testEngine } from "../jobs/engine-bed.ts";
+import { scratchFolder, small } from "./engine-processes.ts";
 
 const libraries = {
   pino: (stream: Writable): Logger =>

@@ -1,12 +1,12 @@
 import { once } from "node:events";
-import { listSchedules, schedule } from "@d-engine/coordination";
-import { type JobHandler, queue } from "@d-engine/jobs";
 import { describe, expect, it } from "vitest";
-import { bullmqBed, emitted } from "../../adapters/test/bullmq-bed.js";
-import { fillStore, gate, testEngine, testQueue } from "../../jobs/test/engine-bed.js";
-import { forever, numbers } from "../../jobs/test/queue-bed.js";
-import { checkHealth, jobMetrics } from "../src/console.js";
-import type { Engine } from "../src/index.js";
+import { listSchedules, schedule } from "../../src/coordination/index.ts";
+import { checkHealth, jobMetrics } from "../../src/host/console.ts";
+import type { Engine } from "../../src/index.ts";
+import { type JobHandler, queue } from "../../src/jobs/index.ts";
+import { bullmqBed, emitted } from "../adapters/bullmq-bed.ts";
+import { fillStore, gate, testEngine, testQueue } from "../jobs/engine-bed.ts";
+import { forever, numbers } from "../jobs/queue-bed.ts";
 
 const hourMs = 3_600_000;
 const patient = { attempts: 9, backoff: { fixedMs: hourMs } };

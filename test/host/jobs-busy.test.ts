@@ -3,9 +3,9 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
-import { isWindows } from "../../../tools/checks/platforms/skips.js";
-import { scratchFolder } from "./engine-processes.js";
-import { ended } from "./shared-processes.js";
+import { isWindows } from "../../tools/checks/platforms/skips.ts";
+import { scratchFolder } from "./engine-processes.ts";
+import { ended } from "./shared-processes.ts";
 
 /** Longer than a worker's lease, a session, a default timeout and BullMQ's default lock. */
 const blockMs = 32_000;

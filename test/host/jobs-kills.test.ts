@@ -1,14 +1,14 @@
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
-import { connect, type EngineClient } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { isWindows } from "../../../tools/checks/platforms/skips.js";
-import { SharedEngine } from "../src/index.js";
-import { queue } from "../src/jobs.js";
-import { scratchFolder } from "./engine-processes.js";
-import { JobProcesses, overlapMax } from "./jobs-processes.js";
-import { NodeProcesses } from "./node-processes.js";
-import { ended } from "./shared-processes.js";
+import { connect, type EngineClient } from "../../src/client/index.ts";
+import { SharedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { isWindows } from "../../tools/checks/platforms/skips.ts";
+import { scratchFolder } from "./engine-processes.ts";
+import { JobProcesses, overlapMax } from "./jobs-processes.ts";
+import { NodeProcesses } from "./node-processes.ts";
+import { ended } from "./shared-processes.ts";
 
 const GROUPS = ["a", "b", "c", "d", "e", "f", "g", "h"];
 /** Three workers have six slots, so the limit binds, and each of them still gets a job. */

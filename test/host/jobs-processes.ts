@@ -1,8 +1,8 @@
 import type { ChildProcess } from "node:child_process";
-import { eachLine, machineMs, spawnScript } from "@d-engine/harness";
 import { expect } from "vitest";
-import type { SharedConfig } from "../src/shared/shared-engine.js";
-import { ended } from "./shared-processes.js";
+import type { SharedConfig } from "../../src/host/shared/shared-engine.ts";
+import { eachLine, machineMs, spawnScript } from "../../tools/harness/index.ts";
+import { ended } from "./shared-processes.ts";
 
 export interface WorkerSettings {
   /** A shared directory, or the addresses of a cluster. */

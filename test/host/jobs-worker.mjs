@@ -3,9 +3,9 @@
 import { once } from "node:events";
 import { writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { connect } from "../../../lib/client.cjs";
-import { SharedEngine } from "../../../lib/index.cjs";
-import { queue } from "../../../lib/jobs.cjs";
+import { connect } from "../../lib/client.cjs";
+import { SharedEngine } from "../../lib/index.cjs";
+import { queue } from "../../lib/jobs.cjs";
 
 const { store, concurrency, ttlMs, workMs } = JSON.parse(process.argv[2]);
 

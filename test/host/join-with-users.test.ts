@@ -1,8 +1,8 @@
 import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
-import { freePort } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
+import { freePort } from "../../tools/harness/index.ts";
+import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 it("lets a new member's own calls wait until it has copied the users", async () => {
   const clusterSecret = "a-secret-for-this-test-only";

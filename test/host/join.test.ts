@@ -1,9 +1,9 @@
 import { mkdir, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import type { EmbeddedEngine, EngineConfig } from "../../src/host/embedded-engine.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 function start({ dataDir, ...config }: EngineConfig): Promise<EmbeddedEngine> {
   return engineIn(dataDir, { electionTimeoutMs: 600, heartbeatIntervalMs: 50, ...config });

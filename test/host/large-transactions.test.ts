@@ -1,7 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
 import { describe, expect, it, vi } from "vitest";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { temporaryDirectory } from "./engine-in.js";
+import type { EngineClient } from "../../src/client/index.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 
 const contentOf = (key: string) => Buffer.alloc(20_000, key);
 const keysOf = (name: string) => Array.from({ length: 10 }, (_, at) => `${name}/${at}`);

@@ -1,8 +1,9 @@
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { encodePut, Slab } from "../../codec/src/index.js";
-import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
+import { encodePut } from "../../src/wire/codec/put-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 describe("a TTL", () => {
   it("works on a node's very first write and expires the key", async () => {

@@ -1,8 +1,8 @@
 import { createHook } from "node:async_hooks";
-import { connect } from "@d-engine/client";
 import { expect, it } from "vitest";
-import { temporaryDirectory } from "./engine-in.js";
-import { threeEngines } from "./three-engines.js";
+import { connect } from "../../src/client/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
+import { threeEngines } from "./three-engines.ts";
 
 const reads = 300;
 

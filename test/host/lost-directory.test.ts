@@ -1,9 +1,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
-import { temporaryDirectory } from "./engine-in.js";
+import { EmbeddedEngine, type EngineConfig } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 
 const quick = { electionTimeoutMs: 300, heartbeatIntervalMs: 50, segmentBytes: 4 << 20 };
 /** For tests in which a busy machine must not cause an election. */

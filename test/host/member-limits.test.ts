@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import type { EmbeddedEngine, EngineConfig } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import type { EmbeddedEngine, EngineConfig } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

@@ -2,14 +2,14 @@ import { execFile } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { ROOT } from "@d-engine/harness";
 import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
-import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { EmbeddedEngine, ThreadedEngine } from "../src/index.js";
-import { HostElection } from "../src/shared/host-election.js";
-import type { SharedConfig } from "../src/shared/shared-engine.js";
-import { temporaryDirectory } from "./engine-in.js";
-import { freeAddress } from "./used-directories.js";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import type { SharedConfig } from "../../src/host/shared/shared-engine.ts";
+import { EmbeddedEngine, ThreadedEngine } from "../../src/index.ts";
+import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
+import { ROOT } from "../../tools/harness/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
+import { freeAddress } from "./used-directories.ts";
 
 // The worker thread runs the build output.
 beforeAll(() => ensureBuilt());

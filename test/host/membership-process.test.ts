@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
-import { connect, connectAdmin, type EngineClient, isEngineError } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { NodeProcesses } from "./node-processes.js";
+import { connect, connectAdmin, type EngineClient, isEngineError } from "../../src/client/index.ts";
+import { NodeProcesses } from "./node-processes.ts";
 
 const readyTimeoutMs = 30_000;
 

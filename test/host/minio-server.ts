@@ -1,8 +1,12 @@
 import type { IncomingMessage } from "node:http";
-import { freePort, hasMinio as isMinioInstalled, minioVariables } from "@d-engine/harness";
-import { nodeClock } from "@d-engine/server";
-import { ProxiedMinio } from "../../../tools/faults/chaos/backups/proxied-minio.js";
-import { S3Client } from "../../backup/src/targets/s3/s3-client.js";
+import { S3Client } from "../../src/member/backup/targets/s3/s3-client.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { ProxiedMinio } from "../../tools/faults/chaos/backups/proxied-minio.ts";
+import {
+  freePort,
+  hasMinio as isMinioInstalled,
+  minioVariables,
+} from "../../tools/harness/index.ts";
 
 export const hasMinio = isMinioInstalled();
 

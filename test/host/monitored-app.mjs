@@ -1,11 +1,11 @@
 // One process of an application that serves its job metrics itself. Reports its port and its role.
 import { createServer } from "node:http";
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
-import { bullmqBackend } from "../../../lib/adapters/bullmq.cjs";
-import { jobMetrics } from "../../../lib/console.cjs";
-import { schedule } from "../../../lib/coordination.cjs";
-import { SharedEngine } from "../../../lib/index.cjs";
-import { queue } from "../../../lib/jobs.cjs";
+import { bullmqBackend } from "../../lib/adapters/bullmq.cjs";
+import { jobMetrics } from "../../lib/console.cjs";
+import { schedule } from "../../lib/coordination.cjs";
+import { SharedEngine } from "../../lib/index.cjs";
+import { queue } from "../../lib/jobs.cjs";
 
 const [dataDir, adminListen] = process.argv.slice(2);
 const ignore = () => undefined;

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { Server } from "node:net";
-import { freePort } from "@d-engine/harness";
-import type { EngineClient } from "../src/index.js";
+import type { EngineClient } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** Listens on a free loopback port, and returns `host:port`. */
 export async function listenOn(server: Server): Promise<string> {

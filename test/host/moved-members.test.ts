@@ -1,11 +1,11 @@
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { freeAddresses, freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../server/test/certificates.js";
-import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { connect } from "../../src/client/index.ts";
+import type { EmbeddedEngine, EngineConfig } from "../../src/host/embedded-engine.ts";
+import { freeAddresses, freePort } from "../../tools/harness/index.ts";
+import { Authority, hasOpenssl } from "../server/certificates.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 const ids = [1, 2, 3];
 const listOf = (addresses: readonly string[]) =>

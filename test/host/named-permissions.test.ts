@@ -1,15 +1,15 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { bullmqBackend } from "@d-engine/adapters/bullmq";
-import { connect, type EngineClient, type PermissionTarget } from "@d-engine/client";
-import * as recipes from "@d-engine/coordination";
-import { freeAddresses } from "@d-engine/harness";
-import { PermanentFailure, queue } from "@d-engine/jobs";
 import { FlowProducer, Queue, QueueEvents, Worker } from "bullmq";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { jobMetrics } from "../src/console.js";
-import { SharedEngine } from "../src/index.js";
+import { bullmqBackend } from "../../src/adapters/bullmq/index.ts";
+import { connect, type EngineClient, type PermissionTarget } from "../../src/client/index.ts";
+import * as recipes from "../../src/coordination/index.ts";
+import { jobMetrics } from "../../src/host/console.ts";
+import { SharedEngine } from "../../src/index.ts";
+import { PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { freeAddresses } from "../../tools/harness/index.ts";
 
 const denied = { code: "PERMISSION_DENIED" };
 let folder: string;

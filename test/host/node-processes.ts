@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Exit, freeAddresses, NodeProcess } from "@d-engine/harness";
+import { type Exit, freeAddresses, NodeProcess } from "../../tools/harness/index.ts";
 
 const endWithinMs = 20_000;
 

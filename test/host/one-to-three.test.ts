@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { freeAddresses, ROOT } from "@d-engine/harness";
-import { queue } from "@d-engine/jobs";
 import { expect, it, onTestFailed, onTestFinished } from "vitest";
-import { GuideMachines, type Program } from "./guide-machines.js";
+import { connect } from "../../src/client/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { freeAddresses, ROOT } from "../../tools/harness/index.ts";
+import { GuideMachines, type Program } from "./guide-machines.ts";
 
 const guide = readFileSync(join(ROOT, "docs/one-to-three.md"), "utf8");
 const blocks = [...guide.matchAll(/```sh example\n(.*?)```/gs)].map(([, code]) => code!);

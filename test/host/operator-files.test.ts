@@ -1,11 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
-import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../src/index.js";
-import { groupingLabelsIn, metricsIn } from "./promql.js";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { groupingLabelsIn, metricsIn } from "./promql.ts";
 
 interface Panel {
   readonly id: number;

@@ -1,10 +1,11 @@
 import { join } from "node:path";
-import { connect, connectAdmin, connectAuth } from "@d-engine/client";
-import { connectAdminLike, nodeChannel } from "@d-engine/client/internal";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { base64, consoleCall } from "./console-call.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { nodeChannel } from "../../src/client/connections/default-ports.ts";
+import { connect, connectAdmin, connectAuth } from "../../src/client/index.ts";
+import { connectAdminLike } from "../../src/client/remote/admin/remote-admin.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { base64, consoleCall } from "./console-call.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 const deadlineExceeded = 4;
 

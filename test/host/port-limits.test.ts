@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
-import { connect } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../server/test/certificates.js";
-import { RawSocket } from "../../server/test/raw-socket.js";
-import { readyEngine, temporaryDirectory } from "./engine-in.js";
+import { connect } from "../../src/client/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { Authority, hasOpenssl } from "../server/certificates.ts";
+import { RawSocket } from "../server/raw-socket.ts";
+import { readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 const small = { requestBytesMax: 2 * 1024 * 1024, valueBytesMax: 512 * 1024 };
 

@@ -2,10 +2,10 @@ import { type ChildProcess, fork, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { scratchFolder } from "./engine-processes.js";
-import { ended } from "./shared-processes.js";
+import { freePorts } from "../../tools/harness/index.ts";
+import { scratchFolder } from "./engine-processes.ts";
+import { ended } from "./shared-processes.ts";
 
 const deploy = join(import.meta.dirname, "..", "..", "..", "deploy");
 const rules = join(deploy, "prometheus", "job-alerts.yml");

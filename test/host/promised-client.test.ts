@@ -4,13 +4,13 @@ import { IncomingMessage, ServerResponse } from "node:http";
 import { Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { EngineClient } from "@d-engine/client";
-import { CopyGroup } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
 import * as bullmq from "bullmq";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { EARLY_CALLS_MAX } from "../../coordination/src/promised/start-gate.js";
-import { EmbeddedEngine } from "../src/index.js";
+import { EngineError } from "../../src/base/errors.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { CopyGroup } from "../../src/coordination/internal/copy-group.ts";
+import { EARLY_CALLS_MAX } from "../../src/coordination/promised/start-gate.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
 
 const source = join(import.meta.dirname, "..", "src");
 const adapters = readdirSync(join(source, "adapters")).map((file) => `adapters/${file}`);

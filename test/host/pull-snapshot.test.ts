@@ -1,10 +1,13 @@
 import { crc32 } from "node:zlib";
-import { nodeId } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import { inspectSnapshot, pullSnapshot, silentLogger } from "@d-engine/server";
-import { MemoryStorage, nodeClock } from "@d-engine/storage";
 import { expect, it } from "vitest";
-import { readyEngine } from "./engine-in.js";
+import { nodeId } from "../../src/base/ids.ts";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import { inspectSnapshot } from "../../src/member/backup/format/inspect-snapshot.ts";
+import { pullSnapshot } from "../../src/member/server/peers/snapshot-puller.ts";
+import { MemoryStorage } from "../../src/store/storage/memory/memory-storage.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { readyEngine } from "./engine-in.ts";
 
 it("pullSnapshot downloads a real leader's state into a joining node's storage", async () => {
   const endpoint = `127.0.0.1:${await freePort()}`;

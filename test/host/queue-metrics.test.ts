@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import { bullmqBackend } from "@d-engine/adapters/bullmq";
-import { queue } from "@d-engine/jobs";
-import type { KvNode } from "@d-engine/node";
 import { FlowProducer, Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fillStore } from "../../jobs/test/engine-bed.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { scratchFolder, small } from "./engine-processes.js";
-import { TRICKY, troubledQueue } from "./troubled-queue.js";
+import { bullmqBackend } from "../../src/adapters/bullmq/index.ts";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import type { KvNode } from "../../src/member/node/kv-node/kv-node.ts";
+import { fillStore } from "../jobs/engine-bed.ts";
+import { capture } from "./captured-io.ts";
+import { scratchFolder, small } from "./engine-processes.ts";
+import { TRICKY, troubledQueue } from "./troubled-queue.ts";
 
 async function start(limits: object = small) {
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };

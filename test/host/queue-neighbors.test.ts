@@ -1,7 +1,7 @@
-import { discover, map, register, tryLock, withLock } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { describe, expect, it, vi } from "vitest";
-import { EmbeddedEngine } from "../src/index.js";
+import { discover, map, register, tryLock, withLock } from "../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
 
 const patience = { timeout: 20_000, interval: 10 };
 

@@ -2,9 +2,9 @@ import { randomInt } from "node:crypto";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { records, transact } from "../src/coordination.js";
-import { EmbeddedEngine, type EngineClient } from "../src/index.js";
+import { records, transact } from "../../src/coordination/index.ts";
+import { EmbeddedEngine, type EngineClient } from "../../src/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
 
 let engine: EmbeddedEngine;
 let client: EngineClient;

@@ -2,9 +2,14 @@ import * as fc from "fast-check";
 import * as v from "valibot";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { type Records, type RecordsOptions, records, transact } from "../src/coordination.js";
-import { EmbeddedEngine, type EngineClient } from "../src/index.js";
+import {
+  type Records,
+  type RecordsOptions,
+  records,
+  transact,
+} from "../../src/coordination/index.ts";
+import { EmbeddedEngine, type EngineClient } from "../../src/index.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
 
 let engine: EmbeddedEngine;
 let client: EngineClient;

@@ -1,8 +1,8 @@
 import * as v from "valibot";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
-import { records, transact } from "../src/coordination.js";
-import { asText, EmbeddedEngine, type EngineClient } from "../src/index.js";
+import { records, transact } from "../../src/coordination/index.ts";
+import { asText, EmbeddedEngine, type EngineClient } from "../../src/index.ts";
 
 let engine: EmbeddedEngine;
 let client: EngineClient;

@@ -2,8 +2,8 @@
 // release of the lock "a". As `script`, it takes that lock and exits without closing its engine.
 import fs from "node:fs";
 import threads from "node:worker_threads";
-import { withLock } from "../../../lib/coordination.cjs";
-import { EmbeddedEngine } from "../../../lib/index.cjs";
+import { withLock } from "../../lib/coordination.cjs";
+import { EmbeddedEngine } from "../../lib/index.cjs";
 
 const [role, dataDir] = process.argv.slice(2);
 // The engine writes on this thread until its own is ready, which this one never is.

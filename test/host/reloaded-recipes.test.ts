@@ -1,8 +1,8 @@
 import { once } from "node:events";
-import { runAsLeader, schedule } from "@d-engine/coordination";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { SharedEngine } from "../src/index.js";
-import { temporaryDirectory } from "./engine-in.js";
+import { runAsLeader, schedule } from "../../src/coordination/index.ts";
+import { SharedEngine } from "../../src/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 
 /** Returns a function that does what a module does each time a development server loads it. */
 function reloadable(replace: boolean) {

@@ -10,13 +10,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CLI, NodeProcess } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { anotherUser } from "./shared-processes.js";
-import { threeEngines } from "./three-engines.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { CLI, NodeProcess } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { anotherUser } from "./shared-processes.ts";
+import { threeEngines } from "./three-engines.ts";
 
 async function run(...args: readonly string[]) {
   const { io, result } = capture();

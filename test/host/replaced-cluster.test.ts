@@ -1,9 +1,9 @@
-import { connect, connectLazily, type RemoteClient } from "@d-engine/client";
-import { BackendClient } from "@d-engine/client/internal";
-import { freePort } from "@d-engine/harness";
 import { expect, it, onTestFinished, vi } from "vitest";
-import type { RemoteBackend } from "../../client/src/remote/remote-backend.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { BackendClient } from "../../src/client/api/kv/backend-client.ts";
+import { connect, connectLazily, type RemoteClient } from "../../src/client/index.ts";
+import type { RemoteBackend } from "../../src/client/remote/remote-backend.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 function spyOnViews(client: RemoteClient) {
   return vi.spyOn(BackendClient.backendOf(client) as RemoteBackend, "clusterView");

@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
-import { EmbeddedEngine } from "../src/index.js";
-import { HostElection } from "../src/shared/host-election.js";
+import type { EngineClient } from "../../src/client/index.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
 
 /** A guest whose host is replaced after every `callsMax` calls. */
 export class ReplacedHost implements AsyncDisposable {

@@ -10,13 +10,14 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { backupPieces, inspectSnapshot, restoreDirectory, verifyBackup } from "@d-engine/server";
 import { describe, expect, it, onTestFinished } from "vitest";
-
-import { SharedEngine } from "../src/index.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { HostStatus } from "../src/shared/host-status.js";
-import { command, keptLines } from "./backup-tools.js";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { HostStatus } from "../../src/host/shared/host-status.ts";
+import { SharedEngine } from "../../src/index.ts";
+import { backupPieces, verifyBackup } from "../../src/member/backup/format/backup-file.ts";
+import { inspectSnapshot } from "../../src/member/backup/format/inspect-snapshot.ts";
+import { restoreDirectory } from "../../src/member/server/backups/restore-directory.ts";
+import { command, keptLines } from "./backup-tools.ts";
 
 const [oldKey, newKey] = ["the first made-up secret", "the second made-up secret"];
 const countOf = async (engine) =>

@@ -2,18 +2,18 @@ import { createWriteStream, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import { withLock } from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
-import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { withLock } from "../../src/coordination/index.ts";
 import {
   EmbeddedEngine,
   type EngineClient,
   restoreDirectory,
   ThreadedEngine,
-} from "../src/index.js";
-import { command } from "./backup-tools.js";
-import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.js";
+} from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { command } from "./backup-tools.ts";
+import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.ts";
 
 const dayMs = 86_400_000;
 const small = { segmentBytes: 4 << 20 };

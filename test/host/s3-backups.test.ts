@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { connect } from "@d-engine/client";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { elements, textOf } from "../../backup/src/targets/s3/xml.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { command, keptLines, restoredKeys } from "./backup-tools.js";
-import { hasMinio, MinioServer } from "./minio-server.js";
-import { NodeProcesses } from "./node-processes.js";
+import { connect } from "../../src/client/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { elements, textOf } from "../../src/member/backup/targets/s3/xml.ts";
+import { command, keptLines, restoredKeys } from "./backup-tools.ts";
+import { hasMinio, MinioServer } from "./minio-server.ts";
+import { NodeProcesses } from "./node-processes.ts";
 
 if (!hasMinio) {
   process.stderr.write(

@@ -11,12 +11,12 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine, loadConfig, SharedEngine } from "../src/index.js";
-import { command, keptLines, restoredKeys } from "./backup-tools.js";
-import { ended, SharedProcesses } from "./shared-processes.js";
-import { threeEngines } from "./three-engines.js";
+import { EmbeddedEngine, loadConfig, SharedEngine } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { command, keptLines, restoredKeys } from "./backup-tools.ts";
+import { ended, SharedProcesses } from "./shared-processes.ts";
+import { threeEngines } from "./three-engines.ts";
 
 let folder: string;
 let backupTo: string;

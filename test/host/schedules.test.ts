@@ -1,7 +1,7 @@
-import { connect } from "@d-engine/client";
-import { type CoordinationClient, schedule } from "@d-engine/coordination";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { readyEngine } from "./engine-in.js";
+import { connect } from "../../src/client/index.ts";
+import { type CoordinationClient, schedule } from "../../src/coordination/index.ts";
+import { readyEngine } from "./engine-in.ts";
 
 /** Starts a schedule that runs every second, and adds its runs and errors to `seen`. */
 function everySecond(client: CoordinationClient, name: string, seen: Set<string>) {

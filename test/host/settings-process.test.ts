@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { NodeProcesses } from "./node-processes.js";
+import { connect } from "../../src/client/index.ts";
+import { NodeProcesses } from "./node-processes.ts";
 
 const readyTimeoutMs = 30_000;
 const ids = [1, 2, 3] as const;

@@ -12,12 +12,12 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { schedule } from "@d-engine/coordination";
-import { CLI } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { anotherUser, ended, SharedProcesses } from "./shared-processes.js";
+import { schedule } from "../../src/coordination/index.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { CLI } from "../../tools/harness/index.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { anotherUser, ended, SharedProcesses } from "./shared-processes.ts";
 
 const user = anotherUser();
 

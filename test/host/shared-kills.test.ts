@@ -2,10 +2,10 @@ import type { ChildProcess } from "node:child_process";
 import { closeSync, openSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { isWindows } from "../../../tools/checks/platforms/skips.js";
-import { SharedEngine } from "../src/index.js";
-import { scratchFolder, small } from "./engine-processes.js";
-import { ended, SharedProcesses } from "./shared-processes.js";
+import { SharedEngine } from "../../src/index.ts";
+import { isWindows } from "../../tools/checks/platforms/skips.ts";
+import { scratchFolder, small } from "./engine-processes.ts";
+import { ended, SharedProcesses } from "./shared-processes.ts";
 
 /** Keeps three writers running while it kills the host, a guest, or both, and checks every write. */
 async function writeUnderKills(dataDir: string, rounds: number): Promise<void> {

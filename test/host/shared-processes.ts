@@ -1,6 +1,6 @@
 import { type ChildProcess, spawnSync } from "node:child_process";
-import { eachLine, spawnScript } from "@d-engine/harness";
-import type { SharedConfig } from "../src/shared/shared-engine.js";
+import type { SharedConfig } from "../../src/host/shared/shared-engine.ts";
+import { eachLine, spawnScript } from "../../tools/harness/index.ts";
 
 /** One JSON line printed by a test process. */
 export interface SharedLine {

@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import { silentLogger } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { checkHealth } from "../src/check-health.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { type ElectionDeps, nodeElectionDeps } from "../src/shared/election-deps.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { HostStatus } from "../src/shared/host-status.js";
-import { type SharedConfig, SharedEngine } from "../src/shared/shared-engine.js";
-import { capture } from "./captured-io.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { clusterToJoin, freeAddress } from "./used-directories.js";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { checkHealth } from "../../src/host/check-health.ts";
+import { type ElectionDeps, nodeElectionDeps } from "../../src/host/shared/election-deps.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { HostStatus } from "../../src/host/shared/host-status.ts";
+import { type SharedConfig, SharedEngine } from "../../src/host/shared/shared-engine.ts";
+import { capture } from "./captured-io.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { clusterToJoin, freeAddress } from "./used-directories.ts";
 
 const patience = { timeout: 20_000, interval: 10 };
 

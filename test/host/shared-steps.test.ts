@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { Program } from "@d-engine/harness";
 import { expect, it } from "vitest";
-import { SharedEngine } from "../src/index.js";
-import { queue } from "../src/jobs.js";
-import { scratchFolder } from "./engine-processes.js";
+import { SharedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { Program } from "../../tools/harness/index.ts";
+import { scratchFolder } from "./engine-processes.ts";
 
 const script = join(import.meta.dirname, "steps-worker.mjs");
 

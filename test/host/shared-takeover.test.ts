@@ -2,15 +2,15 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { RemoteClient } from "@d-engine/client";
-import { acquireLock } from "@d-engine/coordination";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { smallDisk } from "../../server/test/small-disk.js";
-import { formatCheckedJson } from "../../storage/src/directory/checked-json.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { nodeElectionDeps } from "../src/shared/election-deps.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { ended, SharedProcesses } from "./shared-processes.js";
+import { RemoteClient } from "../../src/client/index.ts";
+import { acquireLock } from "../../src/coordination/index.ts";
+import { nodeElectionDeps } from "../../src/host/shared/election-deps.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { formatCheckedJson } from "../../src/store/storage/directory/checked-json.ts";
+import { smallDisk } from "../server/small-disk.ts";
+import { ended, SharedProcesses } from "./shared-processes.ts";
 
 function newDirectory(): string {
   const root = mkdtempSync(join(tmpdir(), "d-engine-takeover-"));

@@ -1,14 +1,14 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { isWindows, skipAllIf } from "../../../tools/checks/platforms/skips.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { scratchFolder } from "./engine-processes.js";
-import { ended, SharedProcesses } from "./shared-processes.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { isWindows, skipAllIf } from "../../tools/checks/platforms/skips.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { capture } from "./captured-io.ts";
+import { scratchFolder } from "./engine-processes.ts";
+import { ended, SharedProcesses } from "./shared-processes.ts";
 
 const small = { segmentBytes: 4 << 20 };
 const failure = (call: Promise<unknown>) => call.then(undefined, (error: Error) => error);

@@ -4,8 +4,8 @@ import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { runAsLeader } from "../../../lib/coordination.cjs";
-import { isEngineError, SharedEngine } from "../../../lib/index.cjs";
+import { runAsLeader } from "../../lib/coordination.cjs";
+import { isEngineError, SharedEngine } from "../../lib/index.cjs";
 
 const [directory, ...tasks] = process.argv.slice(2);
 const say = (line) => process.stdout.write(`${JSON.stringify({ pid: process.pid, ...line })}\n`);

@@ -2,12 +2,15 @@ import { once } from "node:events";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import type { AbstractKvClient, BackendClient } from "@d-engine/client/internal";
-import { encodePut, Slab } from "@d-engine/codec";
-import { openGuestLink, SharedClient } from "@d-engine/server";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine, EngineError, SharedEngine } from "../src/index.js";
-import { scratchFolder, small } from "./engine-processes.js";
+import type { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import type { BackendClient } from "../../src/client/api/kv/backend-client.ts";
+import { EmbeddedEngine, EngineError, SharedEngine } from "../../src/index.ts";
+import { openGuestLink } from "../../src/member/server/local/guest-link.ts";
+import { SharedClient } from "../../src/member/server/local/shared-client.ts";
+import { encodePut } from "../../src/wire/codec/put-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { scratchFolder, small } from "./engine-processes.ts";
 
 /**
  * Proxies the host's socket and drops the response to the first write of `key`, as a dying host

@@ -1,16 +1,21 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { type ClusterAdmin, connectAdmin, EngineError, type KeyListing } from "@d-engine/client";
-import { queue } from "@d-engine/jobs";
-import { adminOver } from "@d-engine/server/internal";
 import { describe, expect, it } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import { type Engine, SharedEngine } from "../src/index.js";
-import { restoredKeys } from "./backup-tools.js";
-import { capture } from "./captured-io.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { threeEngines } from "./three-engines.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import {
+  type ClusterAdmin,
+  connectAdmin,
+  EngineError,
+  type KeyListing,
+} from "../../src/client/index.ts";
+import { type Engine, SharedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { adminOver } from "../../src/member/server/control/control-client.ts";
+import { restoredKeys } from "./backup-tools.ts";
+import { capture } from "./captured-io.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { threeEngines } from "./three-engines.ts";
 
 const MIB = 2 ** 20;
 const listen = "127.0.0.1:0";

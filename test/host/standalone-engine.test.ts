@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect, type EngineClient } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { StandaloneEngine } from "../src/standalone-engine.js";
+import { connect, type EngineClient } from "../../src/client/index.ts";
+import { StandaloneEngine } from "../../src/host/standalone-engine.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 // Small, because each start zero-fills a segment, but still big enough for the largest value.
 const segmentBytes = 4 * 1024 * 1024;

@@ -2,12 +2,12 @@ import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine } from "../src/embedded-engine.js";
-import { SharedEngine } from "../src/shared/shared-engine.js";
-import { StandaloneEngine } from "../src/standalone-engine.js";
-import { startConfigOf } from "../src/start-config.js";
-import { ThreadedEngine } from "../src/thread/threaded-engine.js";
-import { temporaryDirectory } from "./engine-in.js";
+import { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { SharedEngine } from "../../src/host/shared/shared-engine.ts";
+import { StandaloneEngine } from "../../src/host/standalone-engine.ts";
+import { startConfigOf } from "../../src/host/start-config.ts";
+import { ThreadedEngine } from "../../src/host/thread/threaded-engine.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 
 const engines = { SharedEngine, EmbeddedEngine, StandaloneEngine, ThreadedEngine };
 

@@ -1,6 +1,6 @@
 // A process of a shop. It prints each effect of its jobs. In the mode "stuck", packing never ends.
-import { SharedEngine } from "../../../lib/index.cjs";
-import { queue } from "../../../lib/jobs.cjs";
+import { SharedEngine } from "../../lib/index.cjs";
+import { queue } from "../../lib/jobs.cjs";
 
 const [settings, mode] = process.argv.slice(2);
 const engine = await SharedEngine.start(JSON.parse(settings));

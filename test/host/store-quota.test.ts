@@ -1,7 +1,7 @@
-import { connect, type EngineClient } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { NodeProcesses } from "./node-processes.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { connect, type EngineClient } from "../../src/client/index.ts";
+import { NodeProcesses } from "./node-processes.ts";
 
 const ids = [1, 2, 3];
 const value = new Uint8Array(20_000);

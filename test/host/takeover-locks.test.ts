@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import { acquireLock } from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
-import { Presence } from "@d-engine/server";
 import { expect, it, onTestFinished } from "vitest";
-import { StartupMarker } from "../../server/src/local/startup-marker.js";
-import { EmbeddedEngine, SharedEngine } from "../src/index.js";
-import { scratchFolder } from "./engine-processes.js";
-import { threeEngines } from "./three-engines.js";
+import { acquireLock } from "../../src/coordination/index.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
+import { Presence } from "../../src/member/server/local/presence.ts";
+import { StartupMarker } from "../../src/member/server/local/startup-marker.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { scratchFolder } from "./engine-processes.ts";
+import { threeEngines } from "./three-engines.ts";
 
 /** A successor may have promised to take over, and may report progress, as version 0.3.0 does. */
 type Sign = "promise" | "progress";

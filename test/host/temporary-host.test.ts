@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../src/index.js";
-import { HostElection } from "../src/shared/host-election.js";
-import { capture } from "./captured-io.js";
-import { filesIn, scratchFolder } from "./engine-processes.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { HostElection } from "../../src/host/shared/host-election.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { capture } from "./captured-io.ts";
+import { filesIn, scratchFolder } from "./engine-processes.ts";
 
 describe.skipIf(process.platform === "win32")(
   "a CLI command that temporarily hosts a directory (needs Unix signals)",

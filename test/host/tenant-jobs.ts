@@ -1,6 +1,7 @@
 /* A queue that must work in another store as it would have in its own. */
-import type { Queue } from "@d-engine/jobs";
+
 import { expect } from "vitest";
+import type { Queue } from "../../src/jobs/index.ts";
 
 const hourMs = 3_600_000;
 const patiently = { interval: 10, timeout: 10_000 };

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Worker } from "node:worker_threads";
-import { withLock } from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { ensureBuilt } from "../../../tools/build/ensure-built.mjs";
-import { ThreadedEngine } from "../src/index.js";
+import { withLock } from "../../src/coordination/index.ts";
+import { ThreadedEngine } from "../../src/index.ts";
+import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** Tests engines in real threads. The client contract tests cover their clients. */
 

@@ -1,5 +1,5 @@
-import { freePort } from "@d-engine/harness";
-import { EmbeddedEngine, type EngineConfig } from "../src/index.js";
+import { EmbeddedEngine, type EngineConfig } from "../../src/index.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** A cluster of three engines in this process, each with a port and a directory. */
 export interface ThreeEngines extends AsyncDisposable {

@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import { connectAdmin, connect as connectClient } from "@d-engine/client";
-import { silentLogger } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
-import { Authority, hasOpenssl, type Issued } from "../../server/test/certificates.js";
-import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import { connectAdmin, connect as connectClient } from "../../src/client/index.ts";
+import type { EmbeddedEngine, EngineConfig } from "../../src/host/embedded-engine.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { Authority, hasOpenssl, type Issued } from "../server/certificates.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 const clusterSecret = "a secret of the cluster";
 

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { silentLogger } from "@d-engine/core";
-import { freeAddresses } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished, type TestContext } from "vitest";
-import { smallDisk } from "../../server/test/small-disk.js";
-import { EmbeddedEngine, StandaloneEngine, verifyBackup } from "../src/index.js";
-import { scratchFolder } from "./engine-processes.js";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import { EmbeddedEngine, StandaloneEngine, verifyBackup } from "../../src/index.ts";
+import { freeAddresses } from "../../tools/harness/index.ts";
+import { smallDisk } from "../server/small-disk.ts";
+import { scratchFolder } from "./engine-processes.ts";
 
 const MIB = 2 ** 20;
 const settings = {

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { RawSocket } from "../../server/test/raw-socket.js";
-import type { EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { Caller, GRPC, LOCAL_SOCKET, OPERATORS_PORT, TRANSPORTS } from "./transports.js";
+import type { EngineConfig } from "../../src/host/embedded-engine.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { RawSocket } from "../server/raw-socket.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { Caller, GRPC, LOCAL_SOCKET, OPERATORS_PORT, TRANSPORTS } from "./transports.ts";
 
 const KiB = 1024;
 const MiB = 1024 * KiB;

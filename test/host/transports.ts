@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { client, create, toBinary } from "@d-engine/proto";
 import { onTestFinished } from "vitest";
+import type { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { client, create, toBinary } from "../../src/wire/proto/index.ts";
 import {
   callHeaders,
   FRAME,
@@ -9,9 +10,8 @@ import {
   grpcFrame,
   headerBlock,
   RawSocket,
-} from "../../server/test/raw-socket.js";
-import type { EmbeddedEngine } from "../src/embedded-engine.js";
-import { base64 } from "./console-call.js";
+} from "../server/raw-socket.ts";
+import { base64 } from "./console-call.ts";
 
 type Headers = Readonly<Record<string, string>>;
 

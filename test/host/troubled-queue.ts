@@ -1,7 +1,7 @@
 import { once } from "node:events";
-import { type Queue, queue } from "@d-engine/jobs";
 import { vi } from "vitest";
-import type { EngineClient } from "../src/index.js";
+import type { EngineClient } from "../../src/index.ts";
+import { type Queue, queue } from "../../src/jobs/index.ts";
 
 /** Text that a terminal, a browser or Prometheus would act on if it were not escaped. */
 export const TRICKY = '<b>"\\\n\u001b[2J\u202e';

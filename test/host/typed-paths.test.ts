@@ -1,13 +1,13 @@
 import { mkdirSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
-import { writeNewFile } from "@d-engine/backup/internal";
-import { pathMistake } from "@d-engine/platform/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { runCli } from "../src/cli/run-cli.js";
-import { loadConfig, SharedEngine } from "../src/index.js";
-import { capture } from "./captured-io.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { loadConfig, SharedEngine } from "../../src/index.ts";
+import { writeNewFile } from "../../src/member/backup/targets/new-file.ts";
+import { pathMistake } from "../../src/platform/user-files/typed-path.ts";
+import { capture } from "./captured-io.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
 
 describe("A mistyped path", () => {
   it.each([

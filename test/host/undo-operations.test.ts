@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PermanentFailure, queue } from "@d-engine/jobs";
 import { expect, it, onTestFinished } from "vitest";
-import { checkHealth } from "../src/check-health.js";
-import { SharedEngine } from "../src/index.js";
-import { command } from "./backup-tools.js";
+import { checkHealth } from "../../src/host/check-health.ts";
+import { SharedEngine } from "../../src/index.ts";
+import { PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { command } from "./backup-tools.ts";
 
 it("shows an operator the failed undo of a job that was canceled in bulk, and continues it", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "undo-"));

@@ -1,6 +1,6 @@
-import { freePort } from "@d-engine/harness";
-import type { EmbeddedEngine, EngineConfig } from "../src/embedded-engine.js";
-import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.js";
+import type { EmbeddedEngine, EngineConfig } from "../../src/host/embedded-engine.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 export async function freeAddress(): Promise<string> {
   return `127.0.0.1:${await freePort()}`;

@@ -1,17 +1,17 @@
 import { readdirSync } from "node:fs";
 import { Socket } from "node:net";
-import { schedule } from "@d-engine/coordination";
-import { silentLogger } from "@d-engine/core";
-import { queue } from "@d-engine/jobs";
-import { resolveSettings } from "@d-engine/server";
-import { rescueDirectory } from "@d-engine/server/internal";
-import { OwnedDirectory } from "@d-engine/storage/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { replaceUnusedStore } from "../../server/src/join/replace-unused-store.js";
-import type { EmbeddedEngine } from "../src/embedded-engine.js";
-import { StandaloneEngine } from "../src/standalone-engine.js";
-import { engineIn, temporaryDirectory } from "./engine-in.js";
-import { clusterToJoin, freeAddress, usedDirectory } from "./used-directories.js";
+import { silentLogger } from "../../src/base/ports/logger.ts";
+import { schedule } from "../../src/coordination/index.ts";
+import type { EmbeddedEngine } from "../../src/host/embedded-engine.ts";
+import { StandaloneEngine } from "../../src/host/standalone-engine.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { replaceUnusedStore } from "../../src/member/server/join/replace-unused-store.ts";
+import { rescueDirectory } from "../../src/member/server/repair/rescue-directory.ts";
+import { resolveSettings } from "../../src/member/server/settings/options.ts";
+import { OwnedDirectory } from "../../src/store/storage/node/owned-directory.ts";
+import { engineIn, temporaryDirectory } from "./engine-in.ts";
+import { clusterToJoin, freeAddress, usedDirectory } from "./used-directories.ts";
 
 const write = (engine: EmbeddedEngine) => engine.client().put("order", "own");
 const order = (engine: EmbeddedEngine) => engine.client().getString("order", { timeoutMs: 20_000 });

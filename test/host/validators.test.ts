@@ -1,8 +1,15 @@
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";
-import { discover, map, once, records, register, type Validator } from "../src/coordination.js";
-import { EmbeddedEngine, type EngineClient } from "../src/index.js";
+import {
+  discover,
+  map,
+  once,
+  records,
+  register,
+  type Validator,
+} from "../../src/coordination/index.ts";
+import { EmbeddedEngine, type EngineClient } from "../../src/index.ts";
 
 let engine: EmbeddedEngine;
 let client: EngineClient;

@@ -1,7 +1,7 @@
-import { connect, type MembershipSnapshot } from "@d-engine/client";
-import { nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { readyEngine } from "./engine-in.js";
+import { nodeId } from "../../src/base/ids.ts";
+import { connect, type MembershipSnapshot } from "../../src/client/index.ts";
+import { readyEngine } from "./engine-in.ts";
 
 it("watchMembership yields the same values for embedded and remote clients", async () => {
   const engine = await readyEngine({ listen: "127.0.0.1:0" });

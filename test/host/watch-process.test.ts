@@ -1,9 +1,9 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { connect } from "@d-engine/client";
-import { CLI, NodeProcess } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { NodeProcesses } from "./node-processes.js";
+import { connect } from "../../src/client/index.ts";
+import { CLI, NodeProcess } from "../../tools/harness/index.ts";
+import { NodeProcesses } from "./node-processes.ts";
 
 describe("d-engine watch", () => {
   it.each(["SIGINT", "SIGTERM"] as const)("runs until %s and exits with 0", async (signal) => {

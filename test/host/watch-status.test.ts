@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { VERSION } from "../../server/src/version.js";
-import { runCli } from "../src/cli/run-cli.js";
-import { capture } from "./captured-io.js";
-import { threeEngines } from "./three-engines.js";
+import { runCli } from "../../src/cli/run-cli.ts";
+import { VERSION } from "../../src/member/server/version.ts";
+import { capture } from "./captured-io.ts";
+import { threeEngines } from "./three-engines.ts";
 
 interface Frame {
   readonly time: string;

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runAsLeader, schedule, semaphore, tryLock } from "@d-engine/coordination";
 import { vi } from "vitest";
-import { type EngineClient, SharedEngine } from "../src/index.js";
-import { small } from "./engine-processes.js";
-import { SharedProcesses } from "./shared-processes.js";
+import { runAsLeader, schedule, semaphore, tryLock } from "../../src/coordination/index.ts";
+import { type EngineClient, SharedEngine } from "../../src/index.ts";
+import { small } from "./engine-processes.ts";
+import { SharedProcesses } from "./shared-processes.ts";
 
 /** An application for the console and the listings to look at. */
 export interface WatchedApp extends AsyncDisposable {

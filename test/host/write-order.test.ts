@@ -1,10 +1,10 @@
-import { keyvStore } from "@d-engine/adapters/keyv";
-import type { EngineClient } from "@d-engine/client";
-import { counter } from "@d-engine/coordination";
-import { queue } from "@d-engine/jobs";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine, type SharedConfig, SharedEngine } from "../src/index.js";
-import { scratchFolder, small } from "./engine-processes.js";
+import { keyvStore } from "../../src/adapters/keyv/index.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { counter } from "../../src/coordination/index.ts";
+import { EmbeddedEngine, type SharedConfig, SharedEngine } from "../../src/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { scratchFolder, small } from "./engine-processes.ts";
 
 type Role = "host" | "host in a thread" | "guest" | "guest without exactlyOnce";
 

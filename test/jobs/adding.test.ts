@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { transact } from "../../coordination/src/index.js";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
-import { type AddOptions, queue } from "../src/index.js";
-import { numbers, withQueue } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { type AddOptions, queue } from "../../src/jobs/index.ts";
+import { numbers, withQueue } from "./queue-bed.ts";
 
 const circular: Record<string, unknown> = {};
 circular.self = circular;

@@ -1,9 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { seed } from "../../../tools/checks/seed.js";
-import { simulate } from "../../testing/src/index.js";
-import { type Job, type JobState, type ListOptions, type Queue, RetryLater } from "../src/index.js";
-import { fillStore, testQueue } from "./engine-bed.js";
-import { forever, numbers, QueueBed, withQueue } from "./queue-bed.js";
+import {
+  type Job,
+  type JobState,
+  type ListOptions,
+  type Queue,
+  RetryLater,
+} from "../../src/jobs/index.ts";
+import { simulate } from "../../src/testing/index.ts";
+import { seed } from "../../tools/checks/seed.ts";
+import { fillStore, testQueue } from "./engine-bed.ts";
+import { forever, numbers, QueueBed, withQueue } from "./queue-bed.ts";
 
 const hourMs = 3_600_000;
 const monthMs = 720 * hourMs;

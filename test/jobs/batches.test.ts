@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { PermanentFailure, queue, RetryLater } from "../src/index.js";
-import { testQueue } from "./engine-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { PermanentFailure, queue, RetryLater } from "../../src/jobs/index.ts";
+import { testQueue } from "./engine-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 it("gives each job of a batch its own outcome", async () => {
   const { jobs, client, onError, until } = await testQueue();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { tryLock, withLock } from "../../coordination/src/index.js";
-import type { Job } from "../src/index.js";
-import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { tryLock, withLock } from "../../src/coordination/index.ts";
+import type { Job } from "../../src/jobs/index.ts";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 /** Far beyond the limit. The loop gives up there, because a frozen test could not fail. */
 const errorsMax = 20_000;

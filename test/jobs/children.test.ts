@@ -1,8 +1,8 @@
-import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { type Job, type JobFailedError, PermanentFailure, queue } from "../src/index.js";
-import { fillStore, gate, testQueue } from "./engine-bed.js";
-import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import { type Job, type JobFailedError, PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { fillStore, gate, testQueue } from "./engine-bed.ts";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 const each = (all: readonly unknown[]) => all.map((data) => ({ data }));
 

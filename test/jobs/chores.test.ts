@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { queue } from "../src/index.js";
-import { testQueue } from "./engine-bed.js";
-import { numbers, withQueue } from "./queue-bed.js";
+import { queue } from "../../src/jobs/index.ts";
+import { testQueue } from "./engine-bed.ts";
+import { numbers, withQueue } from "./queue-bed.ts";
 
 it("lets one worker promote many due jobs, and not all of them", async () => {
   const { engine, client, jobs } = await testQueue();

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { Job } from "../src/index.js";
-import { forever, withQueue } from "./queue-bed.js";
+import type { Job } from "../../src/jobs/index.ts";
+import { forever, withQueue } from "./queue-bed.ts";
 
 it(
   "a retry keeps a caught failure if the worker died in the step after it",

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { queue } from "../src/index.js";
-import { QueueStore } from "../src/store/queue-store.js";
-import { findAbandoned, markExcused } from "../src/worker/abandoned-jobs.js";
-import { testQueue } from "./engine-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { queue } from "../../src/jobs/index.ts";
+import { QueueStore } from "../../src/jobs/store/queue-store.ts";
+import { findAbandoned, markExcused } from "../../src/jobs/worker/abandoned-jobs.ts";
+import { testQueue } from "./engine-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 const jobsOf = (count: number, attempts: number) =>
   numbers(count).map((data) => ({ data, id: `job-${data}`, attempts }));

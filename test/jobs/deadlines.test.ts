@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Job, type JobHandler, queue } from "../src/index.js";
-import { block, fillStore, testQueue } from "./engine-bed.js";
-import { forever, type QueueBed, withQueue, withWarnings } from "./queue-bed.js";
+import { type Job, type JobHandler, queue } from "../../src/jobs/index.ts";
+import { block, fillStore, testQueue } from "./engine-bed.ts";
+import { forever, type QueueBed, withQueue, withWarnings } from "./queue-bed.ts";
 
 const hourMs = 3_600_000;
 const exceeded = { name: "DeadlineExceededError" };

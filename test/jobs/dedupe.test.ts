@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { gate, testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import { gate, testQueue } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 it.each([{}, { group: "g" }])(
   "keeps the newest data, and loses no update while a job runs, with %o",

@@ -1,10 +1,10 @@
-import type { EngineClient } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
 import { onTestFinished, vi } from "vitest";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
-import { usingReserveUpTo } from "../src/core/reserve.js";
-import { type JobInfo, type JobState, queue } from "../src/index.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { txnParts } from "../../src/client/api/kv/txn-steps.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { usingReserveUpTo } from "../../src/jobs/core/reserve.ts";
+import { type JobInfo, type JobState, queue } from "../../src/jobs/index.ts";
 
 /** Starts an in-memory engine for one test, and collects the process warnings meanwhile. */
 export async function testEngine(settings?: Parameters<typeof EmbeddedEngine.startInMemory>[0]) {

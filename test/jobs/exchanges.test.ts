@@ -1,9 +1,9 @@
-import { isWaitingExchange } from "@d-engine/codec/internal";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { queue } from "../src/index.js";
-import { block, testEngine } from "./engine-bed.js";
-import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { isWaitingExchange } from "../../src/wire/codec/exchange-encoder.ts";
+import { block, testEngine } from "./engine-bed.ts";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 type Client = QueueBed["client"];
 const lost = new EngineError("OUTCOME_UNKNOWN", "no response");

@@ -1,8 +1,8 @@
-import type { Transaction } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { PermanentFailure, queue, RetryLater } from "../src/index.js";
-import { testQueue } from "./engine-bed.js";
-import { forever, withQueue } from "./queue-bed.js";
+import type { Transaction } from "../../src/coordination/index.ts";
+import { PermanentFailure, queue, RetryLater } from "../../src/jobs/index.ts";
+import { testQueue } from "./engine-bed.ts";
+import { forever, withQueue } from "./queue-bed.ts";
 
 const note = async (tx: Transaction, job: { id: string }, error: unknown) =>
   tx.put(job.id, `${(await tx.getString(job.id)) ?? ""}${(error as Error).message};`);

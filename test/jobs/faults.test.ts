@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { expect, it } from "vitest";
-import { slowRepeats } from "../../../tools/checks/thorough.js";
-import { isEngineError } from "../../core/src/index.js";
-import { type SimulatedCluster, simulateSeeds } from "../../testing/src/index.js";
-import { type Job, queue } from "../src/index.js";
-import { CLUSTER_FAULTS, forever, numbers, QueueBed } from "./queue-bed.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { type SimulatedCluster, simulateSeeds } from "../../src/testing/index.ts";
+import { slowRepeats } from "../../tools/checks/thorough.ts";
+import { CLUSTER_FAULTS, forever, numbers, QueueBed } from "./queue-bed.ts";
 
 const prefix = "_coordination/jobs/q/";
 const groups = ["a", "b", "c"];

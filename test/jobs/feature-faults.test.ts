@@ -1,25 +1,22 @@
-import type { Calls } from "@d-engine/harness";
 import { expect, it } from "vitest";
-import { seed } from "../../../tools/checks/seed.js";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { Actor } from "../../../tools/faults/chaos/jobs/features/actor.js";
+import { transact } from "../../src/coordination/index.ts";
+import * as jobs from "../../src/jobs/index.ts";
+import { type SimulatedCluster, simulateSeeds } from "../../src/testing/index.ts";
+import { seed } from "../../tools/checks/seed.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { Actor } from "../../tools/faults/chaos/jobs/features/actor.ts";
 import type {
   FeatureEntry,
   FeatureEvent,
-} from "../../../tools/faults/chaos/jobs/features/feature-events.js";
+} from "../../tools/faults/chaos/jobs/features/feature-events.ts";
 import {
   drawFeaturePlan,
   type Fault,
-} from "../../../tools/faults/chaos/jobs/features/feature-plan.js";
-import {
-  FeatureRound,
-  type Stage,
-} from "../../../tools/faults/chaos/jobs/features/feature-round.js";
-import type { Site } from "../../../tools/faults/chaos/jobs/features/script-run.js";
-import { transact } from "../../coordination/src/index.js";
-import { type SimulatedCluster, simulateSeeds } from "../../testing/src/index.js";
-import * as jobs from "../src/index.js";
-import { CLUSTER_FAULTS, forever, numbers } from "./queue-bed.js";
+} from "../../tools/faults/chaos/jobs/features/feature-plan.ts";
+import { FeatureRound, type Stage } from "../../tools/faults/chaos/jobs/features/feature-round.ts";
+import type { Site } from "../../tools/faults/chaos/jobs/features/script-run.ts";
+import type { Calls } from "../../tools/harness/index.ts";
+import { CLUSTER_FAULTS, forever, numbers } from "./queue-bed.ts";
 
 /** Some seeds make little progress under cluster faults, and would take too long without an end to them. */
 const clusterFaultsMs = 15_000;

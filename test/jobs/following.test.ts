@@ -1,8 +1,8 @@
-import { AbstractKvClient } from "@d-engine/client/internal";
 import { expect, it, vi } from "vitest";
-import type { Job } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
-import { numbers, withQueue } from "./queue-bed.js";
+import { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import type { Job } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
+import { numbers, withQueue } from "./queue-bed.ts";
 
 it("follows a job from its current state to its end", async () => {
   const { jobs } = await testQueue();

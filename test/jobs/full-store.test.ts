@@ -1,8 +1,8 @@
-import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { type Job, queue } from "../src/index.js";
-import { fillReserve, fillStore, testEngine, untilFull } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { fillReserve, fillStore, testEngine, untilFull } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 const small = { storeBytesMax: 4_000_000 };
 const backoff = { firstMs: 0, maxMs: 0 };

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { ExchangeSupport } from "../src/core/exchanges.js";
-import type { Job } from "../src/index.js";
-import { Claimer } from "../src/worker/claimer.js";
-import { gate, testQueue } from "./engine-bed.js";
-import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { ExchangeSupport } from "../../src/jobs/core/exchanges.ts";
+import type { Job } from "../../src/jobs/index.ts";
+import { Claimer } from "../../src/jobs/worker/claimer.ts";
+import { gate, testQueue } from "./engine-bed.ts";
+import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 const jobMs = 2_000;
 

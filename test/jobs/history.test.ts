@@ -1,15 +1,15 @@
-import { ClientSession, type EngineClient } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { dateMsOf } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { HistoryRecorder } from "../src/history/history-recorder.js";
-import { readTotals } from "../src/history/stored-totals.js";
-import { PermanentFailure, type QueueMinute, queue } from "../src/index.js";
-import { historySourceOf } from "../src/store/history-source.js";
-import { QueueStore } from "../src/store/queue-store.js";
-import { fillStore, gate, testQueue } from "./engine-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import { ClientSession, type EngineClient } from "../../src/client/index.ts";
+import { dateMsOf } from "../../src/coordination/recipe-ports.ts";
+import { HistoryRecorder } from "../../src/jobs/history/history-recorder.ts";
+import { readTotals } from "../../src/jobs/history/stored-totals.ts";
+import { PermanentFailure, type QueueMinute, queue } from "../../src/jobs/index.ts";
+import { historySourceOf } from "../../src/jobs/store/history-source.ts";
+import { QueueStore } from "../../src/jobs/store/queue-store.ts";
+import { fillStore, gate, testQueue } from "./engine-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 const minuteMs = 60_000;
 const prefix = "_coordination/jobs/q/";

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { PermanentFailure, queue } from "../src/index.js";
-import { readFailures, withFailure } from "../src/store/failure-log.js";
-import type { JobRecord } from "../src/store/job-record.js";
-import { testQueue } from "./engine-bed.js";
+import { PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { readFailures, withFailure } from "../../src/jobs/store/failure-log.ts";
+import type { JobRecord } from "../../src/jobs/store/job-record.ts";
+import { testQueue } from "./engine-bed.ts";
 
 const hourMs = 3_600_000;
 const atOnce = { backoff: { fixedMs: 0 } };

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { fileWith, isAlive, shipped } from "./isolated-bed.js";
+import { fileWith, isAlive, shipped } from "./isolated-bed.ts";
 
 /** Runs one job in a program that uses the all-in-one package, in a process group of its own. */
 function startProgram(handler: string, isolation: string) {

@@ -1,23 +1,23 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { systemClock } from "@d-engine/client/internal";
-import { outagesOf } from "@d-engine/coordination/internal";
-import type { Clock } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import type { Clock } from "../../src/base/ports/clock.ts";
+import { systemClock } from "../../src/client/api/system-clock.ts";
+import { outagesOf } from "../../src/coordination/internal/part-health.ts";
 import {
   JobFailedError,
   PermanentFailure,
   queue,
   StepFailedError,
   type WorkOptions,
-} from "../src/index.js";
-import { QueueStore } from "../src/store/queue-store.js";
-import { HOOK_MS_MAX } from "../src/worker/hook-limit.js";
-import { IDLE_MS_MAX, IsolatedHandlers } from "../src/worker/isolated/isolated-handlers.js";
-import { KILL_GRACE_MS, LOAD_MS_MAX } from "../src/worker/isolated/runner.js";
-import { QueueWorker } from "../src/worker/queue-worker.js";
-import { testEngine } from "./engine-bed.js";
-import { fileWith, handlerWith, isAlive, shipped } from "./isolated-bed.js";
+} from "../../src/jobs/index.ts";
+import { QueueStore } from "../../src/jobs/store/queue-store.ts";
+import { HOOK_MS_MAX } from "../../src/jobs/worker/hook-limit.ts";
+import { IDLE_MS_MAX, IsolatedHandlers } from "../../src/jobs/worker/isolated/isolated-handlers.ts";
+import { KILL_GRACE_MS, LOAD_MS_MAX } from "../../src/jobs/worker/isolated/runner.ts";
+import { QueueWorker } from "../../src/jobs/worker/queue-worker.ts";
+import { testEngine } from "./engine-bed.ts";
+import { fileWith, handlerWith, isAlive, shipped } from "./isolated-bed.ts";
 
 // Starting a runner takes most of the time, so each test makes several checks with one.
 

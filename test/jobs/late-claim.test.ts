@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { leaveBeforeCommit } from "./leave-before-commit.js";
-import { withQueue } from "./queue-bed.js";
+import { leaveBeforeCommit } from "./leave-before-commit.ts";
+import { withQueue } from "./queue-bed.ts";
 
 it(
   "refuses a claim that arrives after its worker has left, so the job keeps its attempt",

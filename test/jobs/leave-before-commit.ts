@@ -1,8 +1,8 @@
-import type { EngineClient } from "@d-engine/client";
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { isWaitingExchange } from "@d-engine/codec/internal";
-import { internalsOf } from "@d-engine/coordination/internal";
 import { onTestFinished, vi } from "vitest";
+import type { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import type { EngineClient } from "../../src/client/index.ts";
+import { internalsOf } from "../../src/coordination/recipe-ports.ts";
+import { isWaitingExchange } from "../../src/wire/codec/exchange-encoder.ts";
 
 /**
  * Stages a race. After `arm`, the worker's lease is revoked just ahead of the client's next

@@ -1,9 +1,9 @@
 import { once } from "node:events";
-import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { type Job, JobCanceledError } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
-import { numbers, withQueue } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import { type Job, JobCanceledError } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
+import { numbers, withQueue } from "./queue-bed.ts";
 
 const dayMs = 86_400_000;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { Job } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
-import { forever, withQueue } from "./queue-bed.js";
+import type { Job } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
+import { forever, withQueue } from "./queue-bed.ts";
 
 const backoff = { fixedMs: 1 };
 const decline = () => Promise.reject(new Error("declined"));

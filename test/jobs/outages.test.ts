@@ -1,6 +1,6 @@
-import { sleep } from "@d-engine/core";
 import { expect, it, vi } from "vitest";
-import { withQueue } from "./queue-bed.js";
+import { sleep } from "../../src/base/timing/sleep.ts";
+import { withQueue } from "./queue-bed.ts";
 
 it.each([
   { outageMs: 45_000, options: {}, outcome: "done" },

@@ -1,4 +1,4 @@
-import type { OutputEvent, OutputOptions, Queue } from "../src/index.js";
+import type { OutputEvent, OutputOptions, Queue } from "../../src/jobs/index.ts";
 
 export async function eventsOf(jobs: Queue, id: string, options?: OutputOptions) {
   const events: OutputEvent[] = [];

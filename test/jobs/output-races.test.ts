@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { QueueStore } from "../src/store/queue-store.js";
-import { readOutput } from "../src/store/read-output.js";
-import { gate } from "./engine-bed.js";
-import { withQueue } from "./queue-bed.js";
+import { QueueStore } from "../../src/jobs/store/queue-store.ts";
+import { readOutput } from "../../src/jobs/store/read-output.ts";
+import { gate } from "./engine-bed.ts";
+import { withQueue } from "./queue-bed.ts";
 
 it.each([true, false])(
   "a reader with follow %s gets the last value of a job that finishes between its two reads",

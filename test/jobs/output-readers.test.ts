@@ -1,10 +1,10 @@
-import type { WatchBatch } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { QueueKeys } from "../src/store/queue-keys.js";
-import { cursorOf, VALUE } from "../src/store/stored-output.js";
-import { eventsOf } from "./output-bed.js";
-import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { EngineError } from "../../src/base/errors.ts";
+import type { WatchBatch } from "../../src/client/index.ts";
+import { QueueKeys } from "../../src/jobs/store/queue-keys.ts";
+import { cursorOf, VALUE } from "../../src/jobs/store/stored-output.ts";
+import { eventsOf } from "./output-bed.ts";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 const keys = new QueueKeys("q");
 type Filter = (batch: WatchBatch) => WatchBatch[];

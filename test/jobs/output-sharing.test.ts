@@ -1,14 +1,14 @@
-import { AbstractKvClient } from "@d-engine/client/internal";
 import { describe, expect, it, vi } from "vitest";
-import { ExchangeSupport, unchanged } from "../src/core/exchanges.js";
-import type { Membership } from "../src/core/presence.js";
-import { type Job, queue } from "../src/index.js";
-import { QueueStore } from "../src/store/queue-store.js";
-import { OutputTicker } from "../src/worker/output/output-ticker.js";
-import { SharedWrites } from "../src/worker/steps/shared-writes.js";
-import { testEngine } from "./engine-bed.js";
-import { eventsOf } from "./output-bed.js";
-import { numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import { ExchangeSupport, unchanged } from "../../src/jobs/core/exchanges.ts";
+import type { Membership } from "../../src/jobs/core/presence.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { QueueStore } from "../../src/jobs/store/queue-store.ts";
+import { OutputTicker } from "../../src/jobs/worker/output/output-ticker.ts";
+import { SharedWrites } from "../../src/jobs/worker/steps/shared-writes.ts";
+import { testEngine } from "./engine-bed.ts";
+import { eventsOf } from "./output-bed.ts";
+import { numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 /** Emits the numbers below `count`, 20 ms apart. The job's data delays its start. */
 const speaker = (bed: QueueBed, count: number) => async (job: Job<unknown>) => {

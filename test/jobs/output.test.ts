@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import type { JobHandler, JobOptions, WorkOptions } from "../src/index.js";
-import { fillStore, gate, testQueue } from "./engine-bed.js";
-import { fileWith } from "./isolated-bed.js";
-import { eventsOf, linesOf, shownOf } from "./output-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import type { JobHandler, JobOptions, WorkOptions } from "../../src/jobs/index.ts";
+import { fillStore, gate, testQueue } from "./engine-bed.ts";
+import { fileWith } from "./isolated-bed.ts";
+import { eventsOf, linesOf, shownOf } from "./output-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 const backoff = { fixedMs: 1 };
 /** Calls `callback` where no async stack trace leads to its caller, as an event emitter does. */

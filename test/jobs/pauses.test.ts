@@ -1,10 +1,10 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
-import type { EngineClient } from "@d-engine/client";
-import { acquireLock, transact, tryLock, withLock } from "@d-engine/coordination";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { type Job, queue } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
+import type { EngineClient } from "../../src/client/index.ts";
+import { acquireLock, transact, tryLock, withLock } from "../../src/coordination/index.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
 import {
   forever,
   numbers,
@@ -12,7 +12,7 @@ import {
   skewedClient,
   withQueue,
   withWarnings,
-} from "./queue-bed.js";
+} from "./queue-bed.ts";
 
 const dayMs = 86_400_000;
 

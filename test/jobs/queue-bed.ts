@@ -1,6 +1,6 @@
 import { onTestFinished, vi } from "vitest";
-import { type SimulatedCluster, simulate } from "../../testing/src/index.js";
-import { type JobAttempt, type JobHandler, queue, type WorkOptions } from "../src/index.js";
+import { type JobAttempt, type JobHandler, queue, type WorkOptions } from "../../src/jobs/index.ts";
+import { type SimulatedCluster, simulate } from "../../src/testing/index.ts";
 
 /** A queue on a simulated cluster. Keep it small: the simulator's model scans all keys at each step. */
 export class QueueBed {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from "vitest";
-import type { Job } from "../src/index.js";
-import { forever, type QueueBed, withQueue } from "./queue-bed.js";
+import type { Job } from "../../src/jobs/index.ts";
+import { forever, type QueueBed, withQueue } from "./queue-bed.ts";
 
 const prefix = "_coordination/jobs/q/";
 

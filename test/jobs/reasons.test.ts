@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { type JobState, queue, RetryLater } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
+import { type JobState, queue, RetryLater } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
 
 const hourMs = 3_600_000;
 const forever = () => new Promise<never>(() => undefined);

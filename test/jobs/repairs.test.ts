@@ -1,9 +1,9 @@
 import { expect, it, vi } from "vitest";
-import { EngineError } from "../../core/src/index.js";
-import { type JobState, PermanentFailure, queue } from "../src/index.js";
-import { QueueStore } from "../src/store/queue-store.js";
-import { testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { type JobState, PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { QueueStore } from "../../src/jobs/store/queue-store.ts";
+import { testQueue } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 /** Every third job has version 2, so that each index has entries in its twin. */
 const mixed = (count: number, more: (n: number) => object = () => ({})) =>

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { describe, expect, it, vi } from "vitest";
-import { type Job, PermanentFailure, queue, type StepFailedError } from "../src/index.js";
-import { testQueue } from "./engine-bed.js";
-import { eventsOf, shownOf } from "./output-bed.js";
-import { numbers, type QueueBed, withQueue, withWarnings } from "./queue-bed.js";
+import { type Job, PermanentFailure, queue, type StepFailedError } from "../../src/jobs/index.ts";
+import { testQueue } from "./engine-bed.ts";
+import { eventsOf, shownOf } from "./output-bed.ts";
+import { numbers, type QueueBed, withQueue, withWarnings } from "./queue-bed.ts";
 
 const quickly = { backoff: { fixedMs: 10 } };
 const fail = (error: Error = new Error("503")): never => {

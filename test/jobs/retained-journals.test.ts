@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { PermanentFailure, queue } from "../src/index.js";
-import { fillStore, testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import { PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { fillStore, testQueue } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 const count = 250;
 

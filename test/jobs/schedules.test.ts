@@ -1,8 +1,8 @@
-import { transact } from "@d-engine/coordination";
 import { describe, expect, it, vi } from "vitest";
-import { queue } from "../src/index.js";
-import { fillStore, testQueue } from "./engine-bed.js";
-import { numbers, type QueueBed, withQueue, withWarnings } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { fillStore, testQueue } from "./engine-bed.ts";
+import { numbers, type QueueBed, withQueue, withWarnings } from "./queue-bed.ts";
 
 const everyMinute = "* * * * *";
 const minuteMs = 60_000;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { Queue, SearchOptions, SearchPage } from "../src/index.js";
-import { testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import type { Queue, SearchOptions, SearchPage } from "../../src/jobs/index.ts";
+import { testQueue } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 async function pagesOf(jobs: Queue, text: string, options?: SearchOptions): Promise<SearchPage[]> {
   const page = await jobs.search(text, options);

@@ -1,8 +1,8 @@
-import type { Transaction } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { type Job, queue } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import type { Transaction } from "../../src/coordination/index.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 type Bed = Awaited<ReturnType<typeof testQueue>>;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Job } from "../src/index.js";
-import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.js";
+import type { Job } from "../../src/jobs/index.ts";
+import { forever, numbers, type QueueBed, withQueue } from "./queue-bed.ts";
 
 /** Starts four workers whose jobs take `ms`, and records how many ran at once. */
 function crew(bed: QueueBed, ms: number) {

@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it, onTestFinished, vi } from "vitest";
-import { type Job, PermanentFailure, RetryLater, StepFailedError } from "../src/index.js";
-import { fillStore, testQueue } from "./engine-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { type Job, PermanentFailure, RetryLater, StepFailedError } from "../../src/jobs/index.ts";
+import { fillStore, testQueue } from "./engine-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 const dayMs = 86_400_000;
 const quickly = { backoff: { fixedMs: 0 } };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Job, queue } from "../src/index.js";
-import { fillReserve, fillStore, testQueue } from "./engine-bed.js";
-import { numbers } from "./queue-bed.js";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { fillReserve, fillStore, testQueue } from "./engine-bed.ts";
+import { numbers } from "./queue-bed.ts";
 
 const small = { storeBytesMax: 4_000_000, closeTimeoutMs: 2 };
 const large = "x".repeat(60_000);

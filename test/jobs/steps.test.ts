@@ -1,9 +1,9 @@
 import { once } from "node:events";
-import { transact } from "@d-engine/coordination";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { Job } from "../src/index.js";
-import { fillStore, gate, testQueue } from "./engine-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import type { Job } from "../../src/jobs/index.ts";
+import { fillStore, gate, testQueue } from "./engine-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 const dayMs = 86_400_000;
 const quickly = { backoff: { firstMs: 0 } };

@@ -1,15 +1,15 @@
 import { expect, it } from "vitest";
-import { seed } from "../../../tools/checks/seed.js";
-import { slowRepeats } from "../../../tools/checks/thorough.js";
-import { type Judge, timeOf } from "../../../tools/faults/applications/tenants/evidence.js";
-import type { CallEnd, Site } from "../../../tools/faults/applications/tenants/site.js";
-import { drawTenantPlan } from "../../../tools/faults/applications/tenants/tenant-plan.js";
-import { QUIET_MS, Tenants } from "../../../tools/faults/applications/tenants/tenants.js";
-import { transact } from "../../coordination/src/index.js";
-import { isEngineError } from "../../core/src/index.js";
-import { type SimulatedCluster, simulateSeeds } from "../../testing/src/index.js";
-import { queue } from "../src/index.js";
-import { CLUSTER_FAULTS, forever, numbers } from "./queue-bed.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { transact } from "../../src/coordination/index.ts";
+import { queue } from "../../src/jobs/index.ts";
+import { type SimulatedCluster, simulateSeeds } from "../../src/testing/index.ts";
+import { seed } from "../../tools/checks/seed.ts";
+import { slowRepeats } from "../../tools/checks/thorough.ts";
+import { type Judge, timeOf } from "../../tools/faults/applications/tenants/evidence.ts";
+import type { CallEnd, Site } from "../../tools/faults/applications/tenants/site.ts";
+import { drawTenantPlan } from "../../tools/faults/applications/tenants/tenant-plan.ts";
+import { QUIET_MS, Tenants } from "../../tools/faults/applications/tenants/tenants.ts";
+import { CLUSTER_FAULTS, forever, numbers } from "./queue-bed.ts";
 
 const actionsMs = 10_000;
 /** After the cluster has healed, leases may still expire, and chores back off. */

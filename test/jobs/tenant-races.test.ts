@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { EngineError } from "../../core/src/index.js";
-import { numbers, withQueue } from "./queue-bed.js";
+import { EngineError } from "../../src/base/errors.ts";
+import { numbers, withQueue } from "./queue-bed.ts";
 
 // The tenants' model has found each of these.
 

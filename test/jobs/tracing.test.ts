@@ -3,9 +3,9 @@ import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-ho
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import { type ReadableSpan, TracerProvider } from "@opentelemetry/sdk-trace";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { type Job, queue, RetryLater } from "../src/index.js";
-import { gate, testQueue } from "./engine-bed.js";
-import { fileWith } from "./isolated-bed.js";
+import { type Job, queue, RetryLater } from "../../src/jobs/index.ts";
+import { gate, testQueue } from "./engine-bed.ts";
+import { fileWith } from "./isolated-bed.ts";
 
 function startTracing() {
   const ended: ReadableSpan[] = [];

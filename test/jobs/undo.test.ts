@@ -1,8 +1,14 @@
-import { withLock } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { type Job, PermanentFailure, queue, RetryLater, type StepOptions } from "../src/index.js";
-import { fillStore, testQueue } from "./engine-bed.js";
-import { forever, type QueueBed, withQueue, withWarnings } from "./queue-bed.js";
+import { withLock } from "../../src/coordination/index.ts";
+import {
+  type Job,
+  PermanentFailure,
+  queue,
+  RetryLater,
+  type StepOptions,
+} from "../../src/jobs/index.ts";
+import { fillStore, testQueue } from "./engine-bed.ts";
+import { forever, type QueueBed, withQueue, withWarnings } from "./queue-bed.ts";
 
 const quickly = { backoff: { fixedMs: 10 } };
 const dayMs = 86_400_000;

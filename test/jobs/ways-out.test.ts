@@ -1,9 +1,9 @@
-import { transact } from "@d-engine/coordination";
 import { describe, expect, it } from "vitest";
-import { type Job, queue } from "../src/index.js";
-import { checkRecord } from "../src/store/check-record.js";
-import { block, testEngine } from "./engine-bed.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { transact } from "../../src/coordination/index.ts";
+import { type Job, queue } from "../../src/jobs/index.ts";
+import { checkRecord } from "../../src/jobs/store/check-record.ts";
+import { block, testEngine } from "./engine-bed.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 describe("a handler that hangs", () => {
   it(

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
-import { EmbeddedEngine } from "../../d-engine/src/index.js";
-import { type Job, PermanentFailure, queue } from "../src/index.js";
-import { forever, numbers, withQueue } from "./queue-bed.js";
+import { EmbeddedEngine } from "../../src/index.ts";
+import { type Job, PermanentFailure, queue } from "../../src/jobs/index.ts";
+import { forever, numbers, withQueue } from "./queue-bed.ts";
 
 describe("a worker", () => {
   it(

@@ -1,13 +1,9 @@
-import {
-  type AuthCommand,
-  encodeKvWrite,
-  type Identity,
-  type KvCommand,
-  Slab,
-  withIdentity,
-} from "@d-engine/codec";
-import { KvStateMachine, type WriteOutcome } from "../src/index.js";
-import { applyNext, bytes } from "./commands.js";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../src/store/kv/write-outcome.ts";
+import type { AuthCommand, Identity, KvCommand } from "../../src/wire/codec/kv-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { encodeKvWrite, withIdentity } from "../../src/wire/codec/write-marks.ts";
+import { applyNext, bytes } from "./commands.ts";
 
 const slab = new Slab();
 

@@ -1,6 +1,9 @@
-import { encodeCompareAndSwap, encodeDelete, encodePut, Slab } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine, type WriteOutcome } from "../src/index.js";
+import type { LogIndex } from "../../src/base/ids.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../src/store/kv/write-outcome.ts";
+import { encodePut } from "../../src/wire/codec/put-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { encodeCompareAndSwap, encodeDelete } from "../../src/wire/codec/write-command-encoder.ts";
 
 const slab = new Slab();
 

@@ -1,12 +1,13 @@
-import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { KvStateMachine } from "../src/index.js";
-import type { Address } from "../src/pages/address.js";
-import { isReadable } from "../src/pages/damage-list.js";
-import { PageCheck } from "../src/pages/page-check.js";
-import { applyNext, bytes } from "./commands.js";
-import { drawFrom, PagedMachine } from "./paged-machine.js";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { Address } from "../../src/store/kv/pages/address.ts";
+import { isReadable } from "../../src/store/kv/pages/damage-list.ts";
+import { PageCheck } from "../../src/store/kv/pages/page-check.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../src/wire/codec/write-marks.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { applyNext, bytes } from "./commands.ts";
+import { drawFrom, PagedMachine } from "./paged-machine.ts";
 
 const keys = 300;
 const keyAt = (at: number) => bytes(`key/${String(at).padStart(4, "0")}`);

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { KvStateMachine } from "../src/index.js";
-import { bytes } from "./commands.js";
-import { operations, perform } from "./operations.js";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import { bytes } from "./commands.ts";
+import { operations, perform } from "./operations.ts";
 
 /** Reads that only one replica performs between two commands. */
 const distractions = fc.constantFrom("none", "view", "scan", "get", "hash");

@@ -1,15 +1,18 @@
-import type { KvQueryResult, RangeQuery, RangeSelection } from "@d-engine/codec";
-import { isEngineError, type LogIndex } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import type { TwinEvent } from "../../simulator/src/twin/twin-record.js";
-import { TwinStore } from "../../simulator/src/twin/twin-store.js";
-import { type KvEvent, KvStateMachine, type KvView } from "../src/index.js";
-import { bytes, text } from "./commands.js";
-import { encoded, type FullStep, spans, steps } from "./full-operations.js";
-import { drawFrom, PagedMachine } from "./paged-machine.js";
-import { type ShownRecord, seenOutcome, seenRecord, shownRecord, shownRecords } from "./seen.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import type { LogIndex } from "../../src/base/ids.ts";
+import type { TwinEvent } from "../../src/simulator/twin/twin-record.ts";
+import { TwinStore } from "../../src/simulator/twin/twin-store.ts";
+import type { KvEvent } from "../../src/store/kv/history/kv-event.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { KvView } from "../../src/store/kv/kv-view.ts";
+import type { KvQueryResult, RangeQuery, RangeSelection } from "../../src/wire/codec/kv-command.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { bytes, text } from "./commands.ts";
+import { encoded, type FullStep, spans, steps } from "./full-operations.ts";
+import { drawFrom, PagedMachine } from "./paged-machine.ts";
+import { type ShownRecord, seenOutcome, seenRecord, shownRecord, shownRecords } from "./seen.ts";
 
 describe("KvStateMachine against the full reference model", () => {
   it("matches the model's outcomes and history, including after a restore", async () => {

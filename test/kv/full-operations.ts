@@ -1,16 +1,10 @@
-import {
-  appendStamp,
-  encodeKvWrite,
-  encodeWriteCommand,
-  type SessionMark,
-  Slab,
-  type TxnCommand,
-  type TxnOperation,
-  type WriteCommand,
-  withSession,
-} from "@d-engine/codec";
 import * as fc from "fast-check";
-import { bytes } from "./commands.js";
+import type { SessionMark, TxnCommand, TxnOperation } from "../../src/wire/codec/kv-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import type { WriteCommand } from "../../src/wire/codec/write-command.ts";
+import { encodeWriteCommand } from "../../src/wire/codec/write-command-encoder.ts";
+import { appendStamp, encodeKvWrite, withSession } from "../../src/wire/codec/write-marks.ts";
+import { bytes } from "./commands.ts";
 
 /** One step of a property test: a command, or an action on the machine between commands. */
 export type FullStep =

@@ -1,14 +1,15 @@
-import { CodecError } from "@d-engine/codec";
-import { isEngineError, type SnapshotRecord } from "@d-engine/core";
-import { create, fromBinary, kv, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { LEASE_KEYS_MAX } from "../src/leases/bounds.js";
-import { LeaseRestoration } from "../src/leases/lease-restoration.js";
-import { leaseSnapshotRecords } from "../src/leases/lease-snapshot.js";
-import { LeaseSnapshotReader } from "../src/leases/lease-snapshot-reader.js";
-import { Forest } from "../src/pages/forest.js";
-import type { WriteOutcome } from "../src/write-outcome.js";
-import { LeaseStoreTwin } from "./lease-store.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import type { SnapshotRecord } from "../../src/raft/ports/state-machine.ts";
+import { LEASE_KEYS_MAX } from "../../src/store/kv/leases/bounds.ts";
+import { LeaseRestoration } from "../../src/store/kv/leases/lease-restoration.ts";
+import { leaseSnapshotRecords } from "../../src/store/kv/leases/lease-snapshot.ts";
+import { LeaseSnapshotReader } from "../../src/store/kv/leases/lease-snapshot-reader.ts";
+import { Forest } from "../../src/store/kv/pages/forest.ts";
+import type { WriteOutcome } from "../../src/store/kv/write-outcome.ts";
+import { CodecError } from "../../src/wire/codec/codec-error.ts";
+import { create, fromBinary, kv, toBinary } from "../../src/wire/proto/index.ts";
+import { LeaseStoreTwin } from "./lease-store.ts";
 
 const own = 2 ** 52;
 

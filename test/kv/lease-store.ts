@@ -1,14 +1,14 @@
-import type { LeaseDeadline } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { expireInParts } from "../src/leases/expire.js";
-import { applyLeaseGrant } from "../src/leases/lease-grant.js";
-import { applyLeaseKeepAlive } from "../src/leases/lease-keep-alive.js";
-import { leaseRevokeInParts } from "../src/leases/lease-revoke.js";
-import type { LeaseStore } from "../src/leases/lease-store.js";
-import { LeaseTable } from "../src/leases/lease-table.js";
-import { runToCompletion } from "../src/parts.js";
-import { SessionTable } from "../src/sessions/session-table.js";
-import type { WriteOutcome } from "../src/write-outcome.js";
+import type { LogIndex } from "../../src/base/ids.ts";
+import { expireInParts } from "../../src/store/kv/leases/expire.ts";
+import { applyLeaseGrant } from "../../src/store/kv/leases/lease-grant.ts";
+import { applyLeaseKeepAlive } from "../../src/store/kv/leases/lease-keep-alive.ts";
+import { leaseRevokeInParts } from "../../src/store/kv/leases/lease-revoke.ts";
+import type { LeaseStore } from "../../src/store/kv/leases/lease-store.ts";
+import { LeaseTable } from "../../src/store/kv/leases/lease-table.ts";
+import { runToCompletion } from "../../src/store/kv/parts.ts";
+import { SessionTable } from "../../src/store/kv/sessions/session-table.ts";
+import type { WriteOutcome } from "../../src/store/kv/write-outcome.ts";
+import type { LeaseDeadline } from "../../src/wire/codec/kv-command.ts";
 
 /** A minimal store for lease commands: it only tracks each key's lease. */
 export class LeaseStoreTwin implements LeaseStore {

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "../src/leases/bounds.js";
-import type { LeaseView } from "../src/leases/lease-table.js";
-import { LeaseStoreTwin } from "./lease-store.js";
+import { EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "../../src/store/kv/leases/bounds.ts";
+import type { LeaseView } from "../../src/store/kv/leases/lease-table.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { LeaseStoreTwin } from "./lease-store.ts";
 
 /** A lease in the reference model. */
 interface Row {

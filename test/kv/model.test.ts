@@ -1,8 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { TwinStore } from "../../simulator/src/twin/twin-store.js";
-import { KvStateMachine, type KvView } from "../src/index.js";
-import { bytes, scanned } from "./commands.js";
+import { TwinStore } from "../../src/simulator/twin/twin-store.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { KvView } from "../../src/store/kv/kv-view.ts";
+import { bytes, scanned } from "./commands.ts";
 import {
   commandOf,
   keys,
@@ -11,8 +12,8 @@ import {
   perform,
   prefixes,
   recordsOf,
-} from "./operations.js";
-import { seenOutcome, shownRecords } from "./seen.js";
+} from "./operations.ts";
+import { seenOutcome, shownRecords } from "./seen.ts";
 
 /** Applies the operations to a new model. `outcome` belongs to the last one. */
 function twinState(sequence: readonly Operation[]) {

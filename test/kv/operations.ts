@@ -1,8 +1,9 @@
-import type { LogIndex } from "@d-engine/core";
 import * as fc from "fast-check";
-import type { KvStateMachine, WriteOutcome } from "../src/index.js";
-import { applyNext, cas, del, put } from "./commands.js";
-import { type ShownRecord, seenRecord } from "./seen.js";
+import type { LogIndex } from "../../src/base/ids.ts";
+import type { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../src/store/kv/write-outcome.ts";
+import { applyNext, cas, del, put } from "./commands.ts";
+import { type ShownRecord, seenRecord } from "./seen.ts";
 
 export type Operation =
   | { readonly kind: "put"; readonly key: string; readonly value: string }

@@ -1,12 +1,12 @@
 import { crc32 } from "node:zlib";
-import type { SnapshotRecord, StateSnapshot } from "@d-engine/core";
-import type { CleaningEffort, PageFlush, PageSource } from "@d-engine/core/internal";
 import { expect } from "vitest";
-import { KvStateMachine } from "../src/index.js";
-import type { KvStore } from "../src/kv-store.js";
-import { PageCheck } from "../src/pages/page-check.js";
-import { FileBytes } from "../src/pages/page-space.js";
-import type { PageSizes } from "../src/pages/pager.js";
+import type { CleaningEffort, PageFlush, PageSource } from "../../src/raft/ports/page-store.ts";
+import type { SnapshotRecord, StateSnapshot } from "../../src/raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { KvStore } from "../../src/store/kv/kv-store.ts";
+import { PageCheck } from "../../src/store/kv/pages/page-check.ts";
+import { FileBytes } from "../../src/store/kv/pages/page-space.ts";
+import type { PageSizes } from "../../src/store/kv/pages/pager.ts";
 
 /** Returns a function that draws an integer below its argument. */
 export function drawFrom(seed: number): (below: number) => number {

@@ -1,9 +1,11 @@
 import { expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { type KvRecord, type KvView, prefixRange, recordValue } from "../src/index.js";
-import type { PageSizes } from "../src/pages/pager.js";
-import type { RecordReader } from "../src/records/record-reader.js";
-import { drawFrom, PagedMachine } from "./paged-machine.js";
+import type { KvView } from "../../src/store/kv/kv-view.ts";
+import type { PageSizes } from "../../src/store/kv/pages/pager.ts";
+import { prefixRange } from "../../src/store/kv/prefix-range.ts";
+import { type KvRecord, recordValue } from "../../src/store/kv/records/record.ts";
+import type { RecordReader } from "../../src/store/kv/records/record-reader.ts";
+import { repeats } from "../../tools/checks/thorough.ts";
+import { drawFrom, PagedMachine } from "./paged-machine.ts";
 
 type Draw = ReturnType<typeof drawFrom>;
 /** The revision that wrote each key. A value is derived from its revision. */

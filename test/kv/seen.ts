@@ -1,14 +1,17 @@
 /** Brings the state machine and the simulator's reference model into one format. */
-import type { KeySpan } from "@d-engine/codec";
-import { keysIn } from "../../simulator/src/twin/twin-range.js";
+
+import { keysIn } from "../../src/simulator/twin/twin-range.ts";
 import {
   describeResult,
   shownLease,
   type TwinOutcome,
   type TwinRecord,
-} from "../../simulator/src/twin/twin-record.js";
-import { type KvRecord, recordValue, visibleLease, type WriteOutcome } from "../src/index.js";
-import { bytes, text } from "./commands.js";
+} from "../../src/simulator/twin/twin-record.ts";
+import { visibleLease } from "../../src/store/kv/leases/lease.ts";
+import { type KvRecord, recordValue } from "../../src/store/kv/records/record.ts";
+import type { WriteOutcome } from "../../src/store/kv/write-outcome.ts";
+import type { KeySpan } from "../../src/wire/codec/kv-command.ts";
+import { bytes, text } from "./commands.ts";
 
 /** A record with its key, and its lease as clients see it. */
 export type ShownRecord = TwinRecord & { readonly key: string };

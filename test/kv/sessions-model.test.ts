@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { SESSION_OUTCOMES_MAX } from "../src/sessions/bounds.js";
-import { SessionTable, type SessionView } from "../src/sessions/session-table.js";
+import { SESSION_OUTCOMES_MAX } from "../../src/store/kv/sessions/bounds.ts";
+import { SessionTable, type SessionView } from "../../src/store/kv/sessions/session-table.ts";
 
 /** A session in the reference model. `answers` holds a revision for each sequence. */
 interface Row {

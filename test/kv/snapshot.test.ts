@@ -1,26 +1,21 @@
-import {
-  appendStamp,
-  CodecError,
-  encodeKvWrite,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  Slab,
-  SnapshotDecoder,
-} from "@d-engine/codec";
-import {
-  InvariantViolation,
-  isEngineError,
-  LOG_ORIGIN,
-  type LogIndex,
-  type NodeId,
-  type SnapshotRecord,
-} from "@d-engine/core";
-import { create, fromBinary, kv, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { KV_NAMESPACE, KvBackupTransform, KvStateMachine } from "../src/index.js";
-import { applyNext, bytes, del, machineWith, put, text } from "./commands.js";
-import { operations, perform, recordsOf } from "./operations.js";
+import { isEngineError } from "../../src/base/errors.ts";
+import { LOG_ORIGIN, type LogIndex, type NodeId } from "../../src/base/ids.ts";
+import { InvariantViolation } from "../../src/base/invariant.ts";
+import type { SnapshotRecord } from "../../src/raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import { KV_NAMESPACE } from "../../src/store/kv/snapshot/namespaces.ts";
+import { KvBackupTransform } from "../../src/store/kv/snapshot/restore-backup.ts";
+import { CodecError } from "../../src/wire/codec/codec-error.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { SnapshotDecoder } from "../../src/wire/codec/snapshot-decoder.ts";
+import { encodeSnapshotMeta } from "../../src/wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../src/wire/codec/snapshot-records.ts";
+import { appendStamp, encodeKvWrite } from "../../src/wire/codec/write-marks.ts";
+import { create, fromBinary, kv, toBinary } from "../../src/wire/proto/index.ts";
+import { applyNext, bytes, del, machineWith, put, text } from "./commands.ts";
+import { operations, perform, recordsOf } from "./operations.ts";
 
 /** Returns copies of a machine's snapshot records. */
 function recordsIn(machine: KvStateMachine, bytesMax = 1000): SnapshotRecord[] {

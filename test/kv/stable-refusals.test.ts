@@ -1,7 +1,7 @@
-import type { KvCommand } from "@d-engine/codec";
 import { expect, it } from "vitest";
-import { applyAs, guardedMachine, kvWrite } from "./auth-commands.js";
-import { bytes } from "./commands.js";
+import type { KvCommand } from "../../src/wire/codec/kv-command.ts";
+import { applyAs, guardedMachine, kvWrite } from "./auth-commands.ts";
+import { bytes } from "./commands.ts";
 
 const put = (key: string, more = {}): KvCommand => ({
   kind: "put",

@@ -3,8 +3,8 @@ import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { it } from "vitest";
-import { filesSync } from "../src/threads/files-sync.js";
-import { listening, scratch } from "./scratch.js";
+import { filesSync } from "../../src/platform/threads/files-sync.ts";
+import { listening, scratch } from "./scratch.ts";
 
 it.for(["stat", "lstat", "rm"] as const)(
   "lets the application resolve a linked package after %s has met a socket",

@@ -3,8 +3,8 @@ import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { fileThreads, quickCall, whileStarting } from "../src/threads/file-calls.js";
-import { descriptors, files } from "../src/threads/files.js";
+import { fileThreads, quickCall, whileStarting } from "../../src/platform/threads/file-calls.ts";
+import { descriptors, files } from "../../src/platform/threads/files.ts";
 
 const folder = fs.mkdtempSync(join(tmpdir(), "d-engine-files-"));
 afterAll(() => fs.rmSync(folder, { recursive: true }));

@@ -1,9 +1,10 @@
 import fs from "node:fs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isLinux, skipAllIf } from "../../../tools/checks/platforms/skips.js";
-import { type KernelLock, platformNamed } from "../src/index.js";
-import { descriptors } from "../src/threads/files.js";
-import { scratch } from "./scratch.js";
+import type { KernelLock } from "../../src/platform/platform.ts";
+import { platformNamed } from "../../src/platform/this-platform.ts";
+import { descriptors } from "../../src/platform/threads/files.ts";
+import { isLinux, skipAllIf } from "../../tools/checks/platforms/skips.ts";
+import { scratch } from "./scratch.ts";
 
 const O_EXLOCK = 0x20;
 

@@ -1,8 +1,8 @@
 import { generateKeyPairSync, X509Certificate } from "node:crypto";
 import { rootCertificates } from "node:tls";
 import { describe, expect, it } from "vitest";
-import { CERTIFICATE_FILE, KEY_FILE } from "../src/user-files/pem-formats.js";
-import { parseUserFile } from "../src/user-files/user-file.js";
+import { CERTIFICATE_FILE, KEY_FILE } from "../../src/platform/user-files/pem-formats.ts";
+import { parseUserFile } from "../../src/platform/user-files/user-file.ts";
 
 const [one, two] = rootCertificates.map((pem) => `${pem}\n`) as [string, string];
 const { privateKey } = generateKeyPairSync("ec", { namedCurve: "prime256v1" });

@@ -2,17 +2,17 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
-import { realTime } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isWindows } from "../../../tools/checks/platforms/skips.js";
+import { realTime } from "../../src/base/timing/real-time.ts";
 import {
   Admissions,
   GuardedSocket,
   HANDSHAKE_MS_MAX,
   HANDSHAKES_MAX,
   systemError,
-} from "../src/windows/pipe-handshake.js";
-import { listening } from "./scratch.js";
+} from "../../src/platform/windows/pipe-handshake.ts";
+import { isWindows } from "../../tools/checks/platforms/skips.ts";
+import { listening } from "./scratch.ts";
 
 async function pipe(onConnection: (socket: Socket) => void): Promise<string> {
   const name = `handshake-${randomBytes(8).toString("hex")}`;

@@ -1,9 +1,14 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { isWindows } from "../../../tools/checks/platforms/skips.js";
-import { type FileFormat, readUserFile, readUserFileSync, userText } from "../src/internal.js";
-import { scratch } from "./scratch.js";
+import {
+  type FileFormat,
+  readUserFile,
+  readUserFileSync,
+} from "../../src/platform/user-files/user-file.ts";
+import { userText } from "../../src/platform/user-files/user-text.ts";
+import { isWindows } from "../../tools/checks/platforms/skips.ts";
+import { scratch } from "./scratch.ts";
 
 const format: FileFormat<string> = { what: "a note", bytesMax: 100_000, parse: userText };
 

@@ -6,10 +6,11 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { isWindows, isWine, skipAllIf } from "../../../tools/checks/platforms/skips.js";
-import { busyFileRetries, platformNamed } from "../src/index.js";
-import { openUnshared } from "../src/windows/open-unshared.js";
-import { listening, scratch } from "./scratch.js";
+import { platformNamed } from "../../src/platform/this-platform.ts";
+import { busyFileRetries } from "../../src/platform/windows/busy-files.ts";
+import { openUnshared } from "../../src/platform/windows/open-unshared.ts";
+import { isWindows, isWine, skipAllIf } from "../../tools/checks/platforms/skips.ts";
+import { listening, scratch } from "./scratch.ts";
 
 skipAllIf(!isWindows, "needs Windows; npm run test:interop runs it under Wine");
 

@@ -1,7 +1,7 @@
 import type { DescFile } from "@bufbuild/protobuf";
 import { describe, expect, it } from "vitest";
-import { file_etcd_election, file_etcd_lock, file_etcd_rpc } from "../src/etcd.js";
-import { file_d_engine_kv_v1_channel } from "../src/gen/d_engine/kv/v1/channel_pb.js";
+import { file_etcd_election, file_etcd_lock, file_etcd_rpc } from "../../src/wire/proto/etcd.ts";
+import { file_d_engine_kv_v1_channel } from "../../src/wire/proto/gen/d_engine/kv/v1/channel_pb.ts";
 import {
   admin,
   auth,
@@ -20,9 +20,9 @@ import {
   session,
   storage,
   systemSnapshot,
-} from "../src/index.js";
-import { readContractTable } from "./contract-table.js";
-import { descriptorFacts } from "./descriptor-facts.js";
+} from "../../src/wire/proto/index.ts";
+import { readContractTable } from "./contract-table.ts";
+import { descriptorFacts } from "./descriptor-facts.ts";
 
 interface ContractFile {
   readonly table: string;

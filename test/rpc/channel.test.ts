@@ -4,11 +4,12 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { rootCertificates } from "node:tls";
-import { type ClientTls, Http2Channel, tlsSourceOf } from "@d-engine/rpc/http2";
 import { Server, ServerCredentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { Authority, hasOpenssl } from "../../server/test/certificates.js";
-import { startTestServer } from "../../server/test/test-server.js";
+import { type ClientTls, tlsSourceOf } from "../../src/wire/rpc/client/client-tls.ts";
+import { Http2Channel } from "../../src/wire/rpc/client/http2-channel.ts";
+import { Authority, hasOpenssl } from "../server/certificates.ts";
+import { startTestServer } from "../server/test-server.ts";
 
 const answerBytesMax = 1024;
 

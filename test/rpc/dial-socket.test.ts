@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { freePort } from "@d-engine/harness";
-import { thisPlatform } from "@d-engine/platform";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { dialLocal, dialSocket } from "../src/client/dial-socket.js";
+import { thisPlatform } from "../../src/platform/this-platform.ts";
+import { dialLocal, dialSocket } from "../../src/wire/rpc/client/dial-socket.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 /** Collects the chunks without copying, and joins them only at the end. */
 async function receivedOf(sent: Buffer): Promise<Buffer> {

@@ -1,12 +1,12 @@
 import { connect } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
-import { Prng } from "@d-engine/harness";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { HeaderEncoder, type HeaderFields } from "../src/http2/header-encoder.js";
-import { HpackDecoder } from "../src/http2/hpack-decoder.js";
-import { RequestHeaders } from "../src/server/request-headers.js";
-import { ServerConnection } from "../src/server/server-connection.js";
+import { HeaderEncoder, type HeaderFields } from "../../src/wire/rpc/http2/header-encoder.ts";
+import { HpackDecoder } from "../../src/wire/rpc/http2/hpack-decoder.ts";
+import { RequestHeaders } from "../../src/wire/rpc/server/request-headers.ts";
+import { ServerConnection } from "../../src/wire/rpc/server/server-connection.ts";
+import { Prng } from "../../tools/harness/index.ts";
 
 const decoderOf = (bytesMax: number): HpackDecoder<RequestHeaders> =>
   new HpackDecoder(bytesMax, (fields, isTooLarge) => new RequestHeaders(fields, isTooLarge));

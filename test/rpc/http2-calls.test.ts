@@ -1,13 +1,13 @@
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { FRAME, frame, grpcFrame, headerBlock, PREFACE } from "../../server/test/raw-socket.js";
-import { callStatusName } from "../src/call-status.js";
-import type { CallEnd } from "../src/call-types.js";
-import { Http2Calls } from "../src/client/http2-calls.js";
-import { outgoingConnectionErrors } from "../src/http2/connection-errors.js";
-import { FrameReader } from "../src/http2/frame-reader.js";
-import { HeaderList } from "../src/http2/header-list.js";
-import { HpackDecoder } from "../src/http2/hpack-decoder.js";
+import { callStatusName } from "../../src/wire/rpc/call-status.ts";
+import type { CallEnd } from "../../src/wire/rpc/call-types.ts";
+import { Http2Calls } from "../../src/wire/rpc/client/http2-calls.ts";
+import { outgoingConnectionErrors } from "../../src/wire/rpc/http2/connection-errors.ts";
+import { FrameReader } from "../../src/wire/rpc/http2/frame-reader.ts";
+import { HeaderList } from "../../src/wire/rpc/http2/header-list.ts";
+import { HpackDecoder } from "../../src/wire/rpc/http2/hpack-decoder.ts";
+import { FRAME, frame, grpcFrame, headerBlock, PREFACE } from "../server/raw-socket.ts";
 
 const endHeaders = 4;
 const lastHeaders = 5;

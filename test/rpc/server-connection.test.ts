@@ -3,6 +3,9 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { setImmediate as turn } from "node:timers/promises";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { FrameReader } from "../../src/wire/rpc/http2/frame-reader.ts";
+import type { Http2Stream } from "../../src/wire/rpc/http2/http2-stream.ts";
+import { ServerConnection } from "../../src/wire/rpc/server/server-connection.ts";
 import {
   callHeaders,
   FRAME,
@@ -10,10 +13,7 @@ import {
   headerBlock,
   PREFACE,
   RawSocket,
-} from "../../server/test/raw-socket.js";
-import { FrameReader } from "../src/http2/frame-reader.js";
-import type { Http2Stream } from "../src/http2/http2-stream.js";
-import { ServerConnection } from "../src/server/server-connection.js";
+} from "../server/raw-socket.ts";
 
 const endHeaders = 4;
 const endStream = 1;

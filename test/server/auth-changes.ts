@@ -1,8 +1,11 @@
-import { type AuthCommand, encodeKvWrite, Slab, withIdentity } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { type AuthState, KvStateMachine } from "@d-engine/kv";
-import { LOCAL_IDENTITY } from "../../node/src/kv-node/caller.js";
-import type { NodeAuth } from "../../node/src/kv-node/node-auth.js";
+import type { LogIndex } from "../../src/base/ids.ts";
+import { LOCAL_IDENTITY } from "../../src/member/node/kv-node/caller.ts";
+import type { NodeAuth } from "../../src/member/node/kv-node/node-auth.ts";
+import type { AuthState } from "../../src/store/kv/auth/auth-state.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { AuthCommand } from "../../src/wire/codec/kv-command.ts";
+import { Slab } from "../../src/wire/codec/slab.ts";
+import { encodeKvWrite, withIdentity } from "../../src/wire/codec/write-marks.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 

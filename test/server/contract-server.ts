@@ -1,10 +1,12 @@
-import {
-  type BugListener,
-  type LocalNode,
-  MemberServices,
-  type ServedService,
-  type ServeUnary,
-} from "@d-engine/node";
+import type { LocalNode } from "../../src/member/node/kv-node/local-node.ts";
+import { MemberServices } from "../../src/member/node/services/member-services.ts";
+import type {
+  BugListener,
+  ServedService,
+  ServeUnary,
+} from "../../src/member/node/streams/served-call.ts";
+import { GRPC_LIMITS } from "../../src/member/server/wire/limits.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
 import {
   client,
   cluster,
@@ -13,10 +15,8 @@ import {
   fromBinary,
   type MessageShape,
   toBinary,
-} from "@d-engine/proto";
-import { nodeClock } from "@d-engine/storage";
-import { GRPC_LIMITS } from "../src/wire/limits.js";
-import { startLibraryServer } from "./library-server.js";
+} from "../../src/wire/proto/index.ts";
+import { startLibraryServer } from "./library-server.ts";
 
 /**
  * Our own protobuf fields start at this number. Lower numbers belong to the Rust d-engine's API.

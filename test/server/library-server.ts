@@ -1,12 +1,19 @@
-import { freePort } from "@d-engine/harness";
-import type { BugListener, ServedService, ServeStream, ServeUnary } from "@d-engine/node";
-import { CarriedCall, endOf, isAnswer, leaderTrailers } from "@d-engine/node";
-import type { CallHeaders } from "@d-engine/rpc";
-import { pathOf } from "@d-engine/rpc";
 import type { ServerDuplexStream, ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import { Metadata, Server, ServerCredentials } from "@grpc/grpc-js";
-import { Callers } from "../src/auth/callers.js";
-import { callerGone } from "../src/wire/response-budget.js";
+import { endOf, leaderTrailers } from "../../src/member/node/streams/call-end.ts";
+import { CarriedCall } from "../../src/member/node/streams/carried-call.ts";
+import {
+  type BugListener,
+  isAnswer,
+  type ServedService,
+  type ServeStream,
+  type ServeUnary,
+} from "../../src/member/node/streams/served-call.ts";
+import { Callers } from "../../src/member/server/auth/callers.ts";
+import { callerGone } from "../../src/member/server/wire/response-budget.ts";
+import type { CallHeaders } from "../../src/wire/rpc/call-types.ts";
+import { pathOf } from "../../src/wire/rpc/method-path.ts";
+import { freePort } from "../../tools/harness/index.ts";
 
 type Stream = ServerDuplexStream<Buffer, Uint8Array>;
 type ToStatus = (error: unknown, path: string) => Error;

@@ -1,27 +1,12 @@
-import type { KeyValue } from "@d-engine/client";
-import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
-import {
-  changeConfiguration,
-  EngineError,
-  type LeaderHint,
-  LOG_ORIGIN,
-  type LogIndex,
-  type Member,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeIdentity,
-  nodeId,
-  type Term,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { client, fromBinary } from "@d-engine/proto";
-import { type Health, judgeHealth } from "../../node/src/driver/condition/health.js";
-import type { MembershipListener } from "../../node/src/driver/membership/membership-feed.js";
+import { EngineError, type LeaderHint } from "../../src/base/errors.ts";
+import { LOG_ORIGIN, type LogIndex, type NodeId, nodeId, type Term } from "../../src/base/ids.ts";
+import type { KeyValue } from "../../src/client/index.ts";
+import { type Health, judgeHealth } from "../../src/member/node/driver/condition/health.ts";
+import type { MembershipListener } from "../../src/member/node/driver/membership/membership-feed.ts";
 import type {
   DeadlineOptions,
   MembershipChangeOptions,
-} from "../../node/src/driver/request-options.js";
+} from "../../src/member/node/driver/request-options.ts";
 import type {
   LocalMembership,
   LocalNode,
@@ -29,10 +14,18 @@ import type {
   ReadRequestOptions,
   WatchRequestOptions,
   WriteOutcome,
-} from "../../node/src/kv-node/local-node.js";
-import type { NodeAuth } from "../../node/src/kv-node/node-auth.js";
-import type { LocalWatch, WatchSpec } from "../../node/src/watch/local-watch.js";
-import type { WatchHub } from "../../node/src/watch/watch-hub.js";
+} from "../../src/member/node/kv-node/local-node.ts";
+import type { NodeAuth } from "../../src/member/node/kv-node/node-auth.ts";
+import type { LocalWatch, WatchSpec } from "../../src/member/node/watch/local-watch.ts";
+import type { WatchHub } from "../../src/member/node/watch/watch-hub.ts";
+import type { MembershipChange } from "../../src/raft/entry.ts";
+import { changeConfiguration } from "../../src/raft/membership/change-configuration.ts";
+import type { Member, MembershipConfiguration } from "../../src/raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../src/raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
+import type { KvQuery, KvQueryResult } from "../../src/wire/codec/kv-command.ts";
+import { decodeKvQuery } from "../../src/wire/codec/kv-query-decoder.ts";
+import { client, fromBinary } from "../../src/wire/proto/index.ts";
 
 /**
  * A fake node whose cluster shares one map. Simulates any role or fault that a gRPC service or

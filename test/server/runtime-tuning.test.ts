@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, it } from "vitest";
-import { nodeRuntime, tuneRuntime } from "../src/runtime-tuning.js";
+import { nodeRuntime, tuneRuntime } from "../../src/member/server/runtime-tuning.ts";
 
 const MIB = 2 ** 20;
 const paced = "--heap-growing-percent=200";

@@ -1,7 +1,11 @@
-import { freePort } from "@d-engine/harness";
-import { type GrpcServer, type GrpcServerOptions, startGrpcServer } from "../src/index.js";
-import { MapNode, type SharedState, sharedState } from "./map-node.js";
-import { RawClient } from "./raw-client.js";
+import {
+  type GrpcServerOptions,
+  startGrpcServer,
+} from "../../src/member/server/legacy/grpc-server.ts";
+import type { GrpcServer } from "../../src/member/server/services/grpc-server.ts";
+import { freePort } from "../../tools/harness/index.ts";
+import { MapNode, type SharedState, sharedState } from "./map-node.ts";
+import { RawClient } from "./raw-client.ts";
 
 export interface TestServer extends AsyncDisposable {
   readonly node: MapNode;

@@ -1,9 +1,9 @@
-import { nodeClock } from "@d-engine/storage";
-import { EventLog } from "../../node/src/watch/testing/event-log.js";
-import { WATCH_DEFAULTS, type WatchBounds } from "../../node/src/watch/watch-bounds.js";
-import { WatchHub } from "../../node/src/watch/watch-hub.js";
-import type { GrpcServerOptions } from "../src/services/grpc-server.js";
-import { startTestServer, type TestServer } from "./test-server.js";
+import { EventLog } from "../../src/member/node/watch/testing/event-log.ts";
+import { WATCH_DEFAULTS, type WatchBounds } from "../../src/member/node/watch/watch-bounds.ts";
+import { WatchHub } from "../../src/member/node/watch/watch-hub.ts";
+import type { GrpcServerOptions } from "../../src/member/server/services/grpc-server.ts";
+import { nodeClock } from "../../src/store/storage/node/node-clock.ts";
+import { startTestServer, type TestServer } from "./test-server.ts";
 
 export interface WatchedServer extends TestServer {
   readonly log: EventLog;

@@ -1,4 +1,4 @@
-import { encodeFrame } from "../src/wire/http1/web-socket-frames.js";
+import { encodeFrame } from "../../src/member/server/wire/http1/web-socket-frames.ts";
 
 const mask = Uint8Array.of(0x12, 0x34, 0x56, 0x78);
 

@@ -5,13 +5,13 @@ import { createServer, type Socket } from "node:net";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import type { DirectoryLock } from "../src/file-system.js";
-import { lockDirectory } from "../src/node/directory-lock.js";
-import { localSystem } from "../src/node/local-system.js";
-import { judgeContender } from "../src/node/lock-contender.js";
-import { awaitHeartbeat, LockHeartbeat } from "../src/node/lock-heartbeat.js";
-import { livingHolder, lockHolder } from "../src/node/lock-holder.js";
-import { thisMachine } from "../src/node/this-machine.js";
+import type { DirectoryLock } from "../../src/store/storage/file-system.ts";
+import { lockDirectory } from "../../src/store/storage/node/directory-lock.ts";
+import { localSystem } from "../../src/store/storage/node/local-system.ts";
+import { judgeContender } from "../../src/store/storage/node/lock-contender.ts";
+import { awaitHeartbeat, LockHeartbeat } from "../../src/store/storage/node/lock-heartbeat.ts";
+import { livingHolder, lockHolder } from "../../src/store/storage/node/lock-holder.ts";
+import { thisMachine } from "../../src/store/storage/node/this-machine.ts";
 
 /** A process that simulates a lock holder by listening on its socket. */
 const holderScript = `

@@ -1,6 +1,6 @@
 /** Renders the command reference from the command line's own definitions and help texts. */
-import { processIo } from "../../packages/d-engine/dist/cli/cli-io.js";
-import { buildProgram, runCli } from "../../packages/d-engine/dist/cli/run-cli.js";
+import { processIo } from "../../src/cli/cli-io.ts";
+import { buildProgram, runCli } from "../../src/cli/run-cli.ts";
 
 /**
  * @typedef {import("commander").Command} Command

@@ -9,10 +9,10 @@ import { fileURLToPath } from "node:url";
 
 const self = fileURLToPath(import.meta.url);
 const root = join(self, "..", "..", "..");
-const web = join(root, "packages/console/web");
+const web = join(root, "src/console/web");
 const charts = join(root, "node_modules/uplot/dist");
 
-/** The generated module. It exports the `PageFiles` of `packages/console/src/assets.ts`. */
+/** The generated module. It exports the `PageFiles` of `src/console/assets.ts`. */
 export const pageModule = join(root, "packages/console/dist/page-files.cjs");
 
 /** Writes `pageModule` if one of its sources is newer. */

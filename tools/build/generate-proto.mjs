@@ -1,5 +1,5 @@
 /**
- * Generates packages/proto/src/gen from packages/proto/proto.
+ * Generates src/wire/proto/gen from packages/proto/proto.
  *
  *   node tools/build/generate-proto.mjs           replaces the committed code
  *   node tools/build/generate-proto.mjs --check   writes nothing; exits with 1 if out of date

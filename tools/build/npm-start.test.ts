@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { freePort } from "../harness/index.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 

@@ -7,7 +7,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { configurationPage } from "../../packages/d-engine/dist/config/configuration-page.js";
+import { configurationPage } from "../../src/host/config/configuration-page.ts";
 import { apiPages } from "./api-docs/api-pages.mjs";
 import { commandPage } from "./command-page.mjs";
 

@@ -53,7 +53,7 @@ function startNext(version) {
 function setVersion(version) {
   const before = JSON.parse(read("packages/core/package.json")).version;
   if (before === version) return;
-  edit("packages/server/src/version.ts", (text) => text.replace(`"${before}"`, `"${version}"`));
+  edit("src/member/server/version.ts", (text) => text.replace(`"${before}"`, `"${version}"`));
   for (const path of ["package.json", ...manifests]) {
     edit(path, (text) => {
       const manifest = { ...JSON.parse(text), version };

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { seed } from "./seed.js";
+import { seed } from "./seed.ts";
 
 const ci = join(import.meta.dirname, "../../.ci");
 

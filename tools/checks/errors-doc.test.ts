@@ -1,7 +1,7 @@
-import { sessionNumberOf, WIRE_ERRORS } from "@d-engine/client/internal";
-import { ENGINE_ERRORS, type EngineErrorCode } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { readText } from "./tidy/checkout.js";
+import { ENGINE_ERRORS, type EngineErrorCode } from "../../src/base/errors.ts";
+import { sessionNumberOf, WIRE_ERRORS } from "../../src/client/protocol/wire-errors.ts";
+import { readText } from "./tidy/checkout.ts";
 
 /** Raised by recipes in the client, so they never cross the wire. */
 const neverSent = new Set<EngineErrorCode>(["LOCK_LOST", "WAIT_TIMEOUT"]);

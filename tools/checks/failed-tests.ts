@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import type { Reporter, TestResultSkipped } from "vitest/node";
-import { seed } from "./seed.js";
+import { seed } from "./seed.ts";
 
 /** `.ci/run` sets this prefix for each step. A vitest that a test starts must not inherit it. */
 export const report = process.env.STEP_REPORT;

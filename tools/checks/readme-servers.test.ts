@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePort, ROOT, spawnScript } from "@d-engine/harness";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { readBlocks } from "./readme/pages.js";
+import { freePort, ROOT, spawnScript } from "../harness/index.ts";
+import { readBlocks } from "./readme/pages.ts";
 
 /* Runs the web servers that the manual prints. They never exit, so `readme.test.ts` cannot. */
 

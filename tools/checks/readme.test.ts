@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { tryOwnProject } from "./readme/own-project.js";
-import { listPages, readBlocks } from "./readme/pages.js";
-import { findRefused, type Refused } from "./readme/refused.js";
-import { Rehearsal } from "./readme/rehearsal.js";
-import { listPaths, readText } from "./tidy/checkout.js";
+import { tryOwnProject } from "./readme/own-project.ts";
+import { listPages, readBlocks } from "./readme/pages.ts";
+import { findRefused, type Refused } from "./readme/refused.ts";
+import { Rehearsal } from "./readme/rehearsal.ts";
+import { listPaths, readText } from "./tidy/checkout.ts";
 
 /** Set `EXAMPLES=docs/locks-and-leaders.md,README.md` to check only those pages. */
 const only = process.env.EXAMPLES?.split(",");

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
-import { SlowBuilds } from "./slow-builds.js";
+import { SlowBuilds } from "./slow-builds.ts";
 
 let root: string;
 const record = "tools/checks/slow-builds.json";

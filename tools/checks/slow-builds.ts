@@ -2,28 +2,28 @@ import { createHash } from "node:crypto";
 import { appendFileSync, globSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join, sep } from "node:path";
 import type { Reporter, TestModule } from "vitest/node";
-import { report } from "./failed-tests.js";
-import { listPaths } from "./tidy/checkout.js";
+import { report } from "./failed-tests.ts";
+import { listPaths } from "./tidy/checkout.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const interop = "tools/checks/interop";
 const contract = [`${interop}/check-wire.ts`, "packages/proto/proto/d_engine"];
-const etcdApi = "packages/etcd/src";
-const http2 = ["packages/rpc/src", "packages/server/src/wire"];
+const etcdApi = "src/etcd";
+const http2 = ["src/wire/rpc", "src/member/server/wire"];
 const frameworks = [
   "tools/checks/packages/example-app.ts",
-  "packages/d-engine/src/framework",
-  "packages/coordination/src/internal/framework-build.ts",
+  "src/framework",
+  "src/coordination/internal/framework-build.ts",
 ];
 const bundle = ["tools/build/one-package", "package.json"];
 const wholeApp = [...frameworks, ...bundle, "tools/checks/packages/app-life.ts"];
 const operatingSystem = [
   "tools/checks/platforms",
   "tools/build/one-package",
-  "packages/platform/src",
-  "packages/storage/src/node",
-  "packages/server/src/local",
-  "packages/d-engine/src/shared",
+  "src/platform",
+  "src/store/storage/node",
+  "src/member/server/local",
+  "src/host/shared",
 ];
 
 /**
@@ -37,7 +37,7 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
   [`${interop}/etcd-clients.test.ts`]: [`${interop}/etcd`, etcdApi],
   [`${interop}/patroni.test.ts`]: [etcdApi],
   [`${interop}/h2spec.test.ts`]: [`${interop}/h2spec`, ...http2],
-  [`${interop}/proxies.test.ts`]: [`${interop}/reverse-proxy.ts`, "packages/client/src", ...http2],
+  [`${interop}/proxies.test.ts`]: [`${interop}/reverse-proxy.ts`, "src/client", ...http2],
   "tools/checks/packages/frameworks.test.ts": frameworks,
   "tools/checks/packages/next.test.ts": ["examples/next", ...wholeApp],
   "tools/checks/packages/sveltekit.test.ts": ["examples/sveltekit", ...wholeApp],
@@ -45,7 +45,7 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
     "tools/checks/packages/installed-archive.ts",
     "tools/checks/packages/user-programs.ts",
     "tools/checks/packages/user-tools.ts",
-    "packages/platform/src",
+    "src/platform",
     ...bundle,
   ],
   "tools/checks/packages/packages.test.ts": [
@@ -71,7 +71,7 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
     ".npmrc",
     ".gitignore",
   ],
-  "tools/checks/platforms/windows.test.ts": [...operatingSystem, "packages/d-engine/src/cli/held"],
+  "tools/checks/platforms/windows.test.ts": [...operatingSystem, "src/cli/held"],
   "tools/checks/platforms/runtimes.test.ts": operatingSystem,
   // Runs the benchmarks with their peers. The type checker sees if the product no longer fits them.
   "bench/bench.test.ts": ["bench"],

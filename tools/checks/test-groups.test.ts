@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
-import { LONG_FILES } from "./longest-first.js";
-import { SLOW_BUILDS } from "./slow-builds.js";
-import { listPaths, readText } from "./tidy/checkout.js";
+import { LONG_FILES } from "./longest-first.ts";
+import { SLOW_BUILDS } from "./slow-builds.ts";
+import { listPaths, readText } from "./tidy/checkout.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const { scripts } = JSON.parse(readText("package.json")) as { scripts: Record<string, string> };

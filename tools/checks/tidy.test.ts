@@ -7,18 +7,18 @@ import {
   readPackageIndexes,
   readSources,
   readText,
-} from "./tidy/checkout.js";
-import { findBadCitations, findUnguardedRules, ruleNames } from "./tidy/citations.js";
-import { findUndocumented } from "./tidy/doc-rules.js";
-import { findUnsafeStats } from "./tidy/file-status.js";
-import { findStrayLaunchers, findWorkspaceImports, SHADOWING_MANIFESTS } from "./tidy/harness.js";
+} from "./tidy/checkout.ts";
+import { findBadCitations, findUnguardedRules, ruleNames } from "./tidy/citations.ts";
+import { findUndocumented } from "./tidy/doc-rules.ts";
+import { findUnsafeStats } from "./tidy/file-status.ts";
+import { findStrayLaunchers, findWorkspaceImports, SHADOWING_MANIFESTS } from "./tidy/harness.ts";
 import {
   findCycles,
   findForbiddenDependencies,
   findForbiddenImports,
   findSecondClients,
   findUnusedFiles,
-} from "./tidy/import-rules.js";
+} from "./tidy/import-rules.ts";
 import {
   deprecatedExports,
   findDeprecatedImports,
@@ -28,13 +28,13 @@ import {
   findNetworkImports,
   findStaleLayers,
   readLayers,
-} from "./tidy/layers.js";
-import { findDeadLinks } from "./tidy/links.js";
-import { findDeadCitations, findOldVersions } from "./tidy/manual.js";
-import { findStaleNames } from "./tidy/map-names.js";
-import { findRepeatedSizes, findStrayConnections } from "./tidy/network.js";
-import { findImpurity } from "./tidy/purity.js";
-import { sourceFile, type Violation } from "./tidy/source.js";
+} from "./tidy/layers.ts";
+import { findDeadLinks } from "./tidy/links.ts";
+import { findDeadCitations, findOldVersions } from "./tidy/manual.ts";
+import { findStaleNames } from "./tidy/map-names.ts";
+import { findRepeatedSizes, findStrayConnections } from "./tidy/network.ts";
+import { findImpurity } from "./tidy/purity.ts";
+import { sourceFile, type Violation } from "./tidy/source.ts";
 import {
   findDefaultExports,
   findLeftovers,
@@ -43,8 +43,8 @@ import {
   findPlatformChecks,
   findRegistryHosts,
   findStarExports,
-} from "./tidy/text-rules.js";
-import { findBareTimers, findFakeableTimers, findStaleExemptions } from "./tidy/timers.js";
+} from "./tidy/text-rules.ts";
+import { findBareTimers, findFakeableTimers, findStaleExemptions } from "./tidy/timers.ts";
 
 const files = readSources();
 const manifests = readManifests();
@@ -86,7 +86,7 @@ describe("the sources of this checkout", () => {
 
   it("check the operating system only in the platform package", () => {
     expectNone(files.flatMap(findPlatformChecks));
-    const check = sourceFile("packages/rpc/src/a.ts", "const name = process.platform;");
+    const check = sourceFile("src/wire/rpc/a.ts", "const name = process.platform;");
     expect(findPlatformChecks(check)).toHaveLength(1);
   });
 
@@ -95,7 +95,7 @@ describe("the sources of this checkout", () => {
     const unsafe = `import { lstat } from "node:fs";
       import { open, rm, stat } from "node:fs/promises";
       fs.lstatSync(path); rmSync(path); fstatSync(fd);`;
-    const found = findUnsafeStats(sourceFile("packages/rpc/src/a.ts", unsafe));
+    const found = findUnsafeStats(sourceFile("src/wire/rpc/a.ts", unsafe));
     expect(found.map(({ line }) => line)).toEqual([1, 2, 3, 3]);
   });
 
@@ -106,7 +106,7 @@ describe("the sources of this checkout", () => {
 
   it("implement the client only once", () => {
     expectNone(files.flatMap(findSecondClients));
-    const second = sourceFile("packages/node/src/a.ts", "class A extends EncodingClient {}");
+    const second = sourceFile("src/member/node/a.ts", "class A extends EncodingClient {}");
     expect(findSecondClients(second)).toHaveLength(1);
   });
 
@@ -152,7 +152,7 @@ describe("the sources of this checkout", () => {
   });
 
   it("neither use nor add to the client's deprecated exports", () => {
-    const deprecated = deprecatedExports(byPath.get("packages/client/src/legacy/index.ts")!);
+    const deprecated = deprecatedExports(byPath.get("src/client/legacy/index.ts")!);
     expectNone(files.flatMap((file) => findDeprecatedImports(file, deprecated)));
     expect(deprecated.size).toBe(156);
   });

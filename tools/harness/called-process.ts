@@ -1,6 +1,6 @@
-import { Program, type ProgramOptions } from "./program.js";
-import type { Call, Reply, ReportedError } from "./serve-calls.js";
-import { commandOf, type ScriptOptions } from "./spawn-script.js";
+import { Program, type ProgramOptions } from "./program.ts";
+import type { Call, Reply, ReportedError } from "./serve-calls.ts";
+import { commandOf, type ScriptOptions } from "./spawn-script.ts";
 
 type ArgumentsOf<Method> = Method extends (...args: infer Arguments) => unknown ? Arguments : never;
 type ResultOf<Method> = Method extends (...args: never) => infer Result ? Awaited<Result> : never;

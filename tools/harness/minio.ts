@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "./checkout.js";
-import { Program } from "./program.js";
+import { ROOT } from "./checkout.ts";
+import { Program } from "./program.ts";
 
 /** Where `.ci/run` installs MinIO. */
 const installed = join(ROOT, ".tmp/minio/bin/minio");

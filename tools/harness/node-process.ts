@@ -1,7 +1,7 @@
-import { CLI } from "./checkout.js";
-import { parseObject } from "./lines.js";
-import { Program, type ProgramOptions } from "./program.js";
-import { commandOf, type ScriptOptions } from "./spawn-script.js";
+import { CLI } from "./checkout.ts";
+import { parseObject } from "./lines.ts";
+import { Program, type ProgramOptions } from "./program.ts";
+import { commandOf, type ScriptOptions } from "./spawn-script.ts";
 
 export interface NodeProcessOptions
   extends Omit<ScriptOptions, "script" | "args">,

@@ -1,8 +1,8 @@
 import type { ChildProcess } from "node:child_process";
 import { createWriteStream } from "node:fs";
-import { eachLine } from "./lines.js";
-import { type SpawnOptions, spawnCommand } from "./spawn-script.js";
-import { until } from "./until.js";
+import { eachLine } from "./lines.ts";
+import { type SpawnOptions, spawnCommand } from "./spawn-script.ts";
+import { until } from "./until.ts";
 
 export interface ProgramOptions extends SpawnOptions {
   /** The file that the program's output is appended to. */

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { type Option, UsageError } from "./tool-options.js";
+import { type Option, UsageError } from "./tool-options.ts";
 
 type Options = Readonly<Record<string, Option<unknown>>>;
 export type ValuesOf<Given extends Options> = {

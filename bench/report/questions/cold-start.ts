@@ -1,6 +1,6 @@
-import type { BenchResult } from "../../bench-result.js";
-import { noted, readCell, rowsOf, tableOf } from "../readings.js";
-import { figure, lossesIn, type Question, type Row } from "./question.js";
+import type { BenchResult } from "../../bench-result.ts";
+import { noted, readCell, rowsOf, tableOf } from "../readings.ts";
+import { figure, lossesIn, type Question, type Row } from "./question.ts";
 
 const bullmq = "BullMQ on Valkey";
 

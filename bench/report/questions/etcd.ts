@@ -1,6 +1,6 @@
-import type { BenchResult } from "../../bench-result.js";
-import type { ScenarioName } from "../../scenarios/index.js";
-import { advantage, loadsOf, noted, read, scenarioOf } from "../readings.js";
+import type { BenchResult } from "../../bench-result.ts";
+import type { ScenarioName } from "../../scenarios/index.ts";
+import { advantage, loadsOf, noted, read, scenarioOf } from "../readings.ts";
 import {
   callersOf,
   figure,
@@ -10,7 +10,7 @@ import {
   panelOf,
   type Question,
   type Row,
-} from "./question.js";
+} from "./question.ts";
 
 const etcd = "etcd, own client";
 const ratio = "d-engine vs. etcd";

@@ -1,6 +1,6 @@
-import type { BenchResult } from "../../bench-result.js";
-import { noted, readCell, rowsOf, tableOf } from "../readings.js";
-import { figure, type Question, type Row } from "./question.js";
+import type { BenchResult } from "../../bench-result.ts";
+import { noted, readCell, rowsOf, tableOf } from "../readings.ts";
+import { figure, type Question, type Row } from "./question.ts";
 
 const peers = ["BullMQ", "BullMQ with WAITAOF", "DBOS"];
 

@@ -1,5 +1,5 @@
-import type { BenchResult } from "../../bench-result.js";
-import { advantage, loadsOf, noted, read, scenarioOf } from "../readings.js";
+import type { BenchResult } from "../../bench-result.ts";
+import { advantage, loadsOf, noted, read, scenarioOf } from "../readings.ts";
 import {
   callersOf,
   comparedTo,
@@ -10,7 +10,7 @@ import {
   panelOf,
   type Question,
   type Row,
-} from "./question.js";
+} from "./question.ts";
 
 const [toValkey, toSqlite] = ["Guest vs. Valkey", "Host vs. SQLite"];
 

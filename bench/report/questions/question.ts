@@ -1,7 +1,7 @@
-import type { JobsResult } from "../../bench-result.js";
-import type { Panel } from "../bar-chart.js";
-import { NOT_MEASURED, type Reading, readCell } from "../readings.js";
-import { percent } from "../text.js";
+import type { JobsResult } from "../../bench-result.ts";
+import type { Panel } from "../bar-chart.ts";
+import { NOT_MEASURED, type Reading, readCell } from "../readings.ts";
+import { percent } from "../text.ts";
 
 /** One section of the page for users. */
 export interface Question {

@@ -1,5 +1,5 @@
-import type { BenchResult, JobsResult } from "../../bench-result.js";
-import { noted, rowsOf, tableOf } from "../readings.js";
+import type { BenchResult, JobsResult } from "../../bench-result.ts";
+import { noted, rowsOf, tableOf } from "../readings.ts";
 import {
   figure,
   labelOf,
@@ -8,7 +8,7 @@ import {
   panelOf,
   productRow,
   type Question,
-} from "./question.js";
+} from "./question.ts";
 
 const bullmq = "BullMQ on Valkey";
 /** The name on the page for each column of the results. */

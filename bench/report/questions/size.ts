@@ -1,8 +1,8 @@
-import type { BenchResult } from "../../bench-result.js";
-import { findMeasurement } from "../../judge/ratios.js";
-import type { Panel } from "../bar-chart.js";
-import { advantage, type Load, loadsOf, noted, read, scenarioOf } from "../readings.js";
-import { figure, labelOf, lastRow, panelOf, type Question, type Row } from "./question.js";
+import type { BenchResult } from "../../bench-result.ts";
+import { findMeasurement } from "../../judge/ratios.ts";
+import type { Panel } from "../bar-chart.ts";
+import { advantage, type Load, loadsOf, noted, read, scenarioOf } from "../readings.ts";
+import { figure, labelOf, lastRow, panelOf, type Question, type Row } from "./question.ts";
 
 const us = "d-engine";
 const peerNames = ["SQLite", "etcd"];

@@ -1,6 +1,6 @@
-import type { BenchResult } from "../../bench-result.js";
-import { noted, rowsOf, tableOf } from "../readings.js";
-import { callersOf, figure, lossesIn, panelOf, productRow, type Question } from "./question.js";
+import type { BenchResult } from "../../bench-result.ts";
+import { noted, rowsOf, tableOf } from "../readings.ts";
+import { callersOf, figure, lossesIn, panelOf, productRow, type Question } from "./question.ts";
 
 const ours = { Host: "Host", Guest: "Guest" };
 const theirs = {

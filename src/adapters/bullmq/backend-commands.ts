@@ -1,4 +1,3 @@
-import { LEAN_CHARS_MAX } from "@d-engine/jobs/internal";
 import type {
   IQueueBackend,
   JobJson,
@@ -8,29 +7,30 @@ import type {
   RepeatableOptions,
   RetryOptions,
 } from "bullmq";
-import { BackendQueries } from "./backend-queries.js";
-import { changeEach, clean, drain, keysUpTo, obliterate } from "./bulk.js";
-import { unsupported } from "./errors.js";
-import { trimEvents } from "./event-trimming.js";
-import { publish, wake } from "./events.js";
-import { add, addFlow, optsText, requestOf } from "./jobs/add.js";
-import { release } from "./jobs/deduplication.js";
-import { addLog, trimLogs } from "./jobs/logs.js";
-import { remove } from "./jobs/remove.js";
-import { advanceScheduler, removeScheduler, upsertScheduler } from "./jobs/schedulers.js";
-import { StoredJob } from "./jobs/stored-job.js";
+import { LEAN_CHARS_MAX } from "../../jobs/core/reserve.ts";
+import { BackendQueries } from "./backend-queries.ts";
+import { changeEach, clean, drain, keysUpTo, obliterate } from "./bulk.ts";
+import { unsupported } from "./errors.ts";
+import { trimEvents } from "./event-trimming.ts";
+import { publish, wake } from "./events.ts";
+import { add, addFlow, optsText, requestOf } from "./jobs/add.ts";
+import { release } from "./jobs/deduplication.ts";
+import { addLog, trimLogs } from "./jobs/logs.ts";
+import { remove } from "./jobs/remove.ts";
+import { advanceScheduler, removeScheduler, upsertScheduler } from "./jobs/schedulers.ts";
+import { StoredJob } from "./jobs/stored-job.ts";
 import {
   changeDelay,
   changePriority,
   leaveParent,
   promote,
   reprocess,
-} from "./jobs/transitions.js";
-import { numberOf } from "./numbers.js";
-import { sortKey } from "./queue-keys.js";
-import { changeMeta, type RateWindow, rateWindowOf, setPaused } from "./queue-meta.js";
-import { removeFamily } from "./remove-family.js";
-import { readEntries } from "./store/reads.js";
+} from "./jobs/transitions.ts";
+import { numberOf } from "./numbers.ts";
+import { sortKey } from "./queue-keys.ts";
+import { changeMeta, type RateWindow, rateWindowOf, setPaused } from "./queue-meta.ts";
+import { removeFamily } from "./remove-family.ts";
+import { readEntries } from "./store/reads.ts";
 
 type Added = { job: JobJson; jobId: string; parentKeyOpts?: ParentKeyOpts };
 type Flow = Parameters<IQueueBackend["addFlow"]>[0];

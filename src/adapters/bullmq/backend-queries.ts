@@ -1,19 +1,19 @@
 import { EventEmitter } from "node:events";
 import type { DependenciesOpts, IQueueBackend, JobJson, JobState, JobType } from "bullmq";
-import { keysOfState, keysUpTo } from "./bulk.js";
-import { clientList } from "./clients.js";
-import { dataMissing, unsupported } from "./errors.js";
-import { CHILD_LISTS, type ChildList } from "./jobs/children.js";
-import { holderOf } from "./jobs/deduplication.js";
-import { isAmbiguous, readChildIds, splitJobKey } from "./jobs/job-key.js";
-import { type JobRecord, stateOf, toJobJson } from "./jobs/job-record.js";
-import { logKey } from "./jobs/logs.js";
-import { metricsOf } from "./jobs/metrics.js";
-import type { SchedulerRecord } from "./jobs/schedulers.js";
-import { numberOf } from "./numbers.js";
-import { QueueKeys, sortKey, splitLast } from "./queue-keys.js";
-import { isMaxed, type Meta, metaOf, rateDelayOf, rateWindowOf } from "./queue-meta.js";
-import type { Batcher } from "./store/batcher.js";
+import { keysOfState, keysUpTo } from "./bulk.ts";
+import { clientList } from "./clients.ts";
+import { dataMissing, unsupported } from "./errors.ts";
+import { CHILD_LISTS, type ChildList } from "./jobs/children.ts";
+import { holderOf } from "./jobs/deduplication.ts";
+import { isAmbiguous, readChildIds, splitJobKey } from "./jobs/job-key.ts";
+import { type JobRecord, stateOf, toJobJson } from "./jobs/job-record.ts";
+import { logKey } from "./jobs/logs.ts";
+import { metricsOf } from "./jobs/metrics.ts";
+import type { SchedulerRecord } from "./jobs/schedulers.ts";
+import { numberOf } from "./numbers.ts";
+import { QueueKeys, sortKey, splitLast } from "./queue-keys.ts";
+import { isMaxed, type Meta, metaOf, rateDelayOf, rateWindowOf } from "./queue-meta.ts";
+import type { Batcher } from "./store/batcher.ts";
 import {
   parsed,
   readCounts,
@@ -22,7 +22,7 @@ import {
   readSlice,
   readTexts,
   slice,
-} from "./store/reads.js";
+} from "./store/reads.ts";
 
 type Result<Method extends "getDependencies" | "paginate"> = Awaited<
   ReturnType<IQueueBackend[Method]>

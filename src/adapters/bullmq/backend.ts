@@ -1,6 +1,3 @@
-import { isPassing } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { LeaseShare } from "@d-engine/jobs/internal";
 import type {
   IQueueBackend,
   KeepJobs,
@@ -9,27 +6,30 @@ import type {
   RetryJobOpts,
   WorkerOptions,
 } from "bullmq";
-import { BackendCommands, type JobHandle } from "./backend-commands.js";
-import { listClient } from "./clients.js";
-import { connectionClosed, dataMissing } from "./errors.js";
-import { EventReader, type StreamEntry } from "./event-reader.js";
-import { emitIfDrained } from "./events.js";
-import { type Failure, failureOf, shortened } from "./jobs/failure.js";
-import { type JobRecord, toJobJson } from "./jobs/job-record.js";
-import { countFinished } from "./jobs/metrics.js";
-import { StoredJob } from "./jobs/stored-job.js";
-import * as transitions from "./jobs/transitions.js";
-import { numberOf } from "./numbers.js";
-import { splitLast } from "./queue-keys.js";
-import type { Batcher } from "./store/batcher.js";
-import type { Draft } from "./store/draft.js";
-import { parsed, readTexts } from "./store/reads.js";
-import { type Claim, promoteDue } from "./worker/claim.js";
-import { Consumer } from "./worker/consumer.js";
-import type { Ending } from "./worker/exchanger.js";
-import { TTL_MS_DEFAULT } from "./worker/lock-terms.js";
-import { trimOf } from "./worker/queue-exchange.js";
-import { type FinishPoint, type Keep, keepOf, noteFinish, Retention } from "./worker/retention.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { LeaseShare } from "../../jobs/core/lease-share.ts";
+import { BackendCommands, type JobHandle } from "./backend-commands.ts";
+import { listClient } from "./clients.ts";
+import { connectionClosed, dataMissing } from "./errors.ts";
+import { EventReader, type StreamEntry } from "./event-reader.ts";
+import { emitIfDrained } from "./events.ts";
+import { type Failure, failureOf, shortened } from "./jobs/failure.ts";
+import { type JobRecord, toJobJson } from "./jobs/job-record.ts";
+import { countFinished } from "./jobs/metrics.ts";
+import { StoredJob } from "./jobs/stored-job.ts";
+import * as transitions from "./jobs/transitions.ts";
+import { numberOf } from "./numbers.ts";
+import { splitLast } from "./queue-keys.ts";
+import type { Batcher } from "./store/batcher.ts";
+import type { Draft } from "./store/draft.ts";
+import { parsed, readTexts } from "./store/reads.ts";
+import { type Claim, promoteDue } from "./worker/claim.ts";
+import { Consumer } from "./worker/consumer.ts";
+import type { Ending } from "./worker/exchanger.ts";
+import { TTL_MS_DEFAULT } from "./worker/lock-terms.ts";
+import { trimOf } from "./worker/queue-exchange.ts";
+import { type FinishPoint, type Keep, keepOf, noteFinish, Retention } from "./worker/retention.ts";
 
 const { NO_TOKEN } = transitions;
 

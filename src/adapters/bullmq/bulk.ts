@@ -1,19 +1,20 @@
-import type { KeySelection } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { LIVE, sessionOf } from "@d-engine/jobs/internal";
-import { removeSpan } from "../remove-all.js";
-import { unsupported } from "./errors.js";
-import { emit } from "./events.js";
-import { NO_PRIORITY } from "./jobs/job-record.js";
-import { isUpcoming, purge } from "./jobs/remove.js";
-import { StoredJob } from "./jobs/stored-job.js";
-import { INDEXES, type Index, type QueueKeys, sortKey } from "./queue-keys.js";
-import type { Meta } from "./queue-meta.js";
-import type { Batcher } from "./store/batcher.js";
-import { type Entry, endOf } from "./store/cache.js";
-import { isTooLarge } from "./store/commit.js";
-import type { Draft } from "./store/draft.js";
-import { readCounts, readEntries, readJson } from "./store/reads.js";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import { txnParts } from "../../client/api/kv/txn-steps.ts";
+import { LIVE } from "../../jobs/core/presence.ts";
+import { sessionOf } from "../../jobs/core/queue-session.ts";
+import { removeSpan } from "../remove-all.ts";
+import { unsupported } from "./errors.ts";
+import { emit } from "./events.ts";
+import { NO_PRIORITY } from "./jobs/job-record.ts";
+import { isUpcoming, purge } from "./jobs/remove.ts";
+import { StoredJob } from "./jobs/stored-job.ts";
+import { INDEXES, type Index, type QueueKeys, sortKey } from "./queue-keys.ts";
+import type { Meta } from "./queue-meta.ts";
+import type { Batcher } from "./store/batcher.ts";
+import { type Entry, endOf } from "./store/cache.ts";
+import { isTooLarge } from "./store/commit.ts";
+import type { Draft } from "./store/draft.ts";
+import { readCounts, readEntries, readJson } from "./store/reads.ts";
 
 // Operations on any number of jobs. Each job changes atomically, but they do not change together.
 

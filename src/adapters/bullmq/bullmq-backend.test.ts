@@ -1,6 +1,4 @@
 import { once } from "node:events";
-import { ClientSession, type EngineClient } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import {
   FlowProducer,
   type Job,
@@ -12,8 +10,10 @@ import {
   type WorkerOptions,
 } from "bullmq";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { EmbeddedEngine } from "../../../d-engine/src/index.js";
-import { bullmqBackend } from "./index.js";
+import { EngineError } from "../../base/errors.ts";
+import { ClientSession, type EngineClient } from "../../client/index.ts";
+import { EmbeddedEngine } from "../../index.ts";
+import { bullmqBackend } from "./index.ts";
 
 const connection = {};
 const root = "_coordination/bullmq/mails/";

@@ -1,12 +1,13 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isOptions } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
 import type { BackendFactory, IQueueBackend, WorkerOptions } from "bullmq";
-import { Backend } from "./backend.js";
-import { BackendQueries } from "./backend-queries.js";
-import { type ListIds, noteQueue } from "./known-queues.js";
-import { DEFAULT_PREFIX } from "./queue-keys.js";
-import { batcherOf } from "./store/batcher.js";
+import { checkOf, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { Backend } from "./backend.ts";
+import { BackendQueries } from "./backend-queries.ts";
+import { type ListIds, noteQueue } from "./known-queues.ts";
+import { DEFAULT_PREFIX } from "./queue-keys.ts";
+import { batcherOf } from "./store/batcher.ts";
 
 /** Options for `bullmqBackend`. */
 export interface BullmqBackendOptions {

@@ -1,8 +1,8 @@
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { EmbeddedEngine } from "../../../d-engine/src/index.js";
-import { leaveBeforeCommit } from "../../../jobs/test/leave-before-commit.js";
-import { bullmqBackend } from "./index.js";
+import { leaveBeforeCommit } from "../../../test/jobs/leave-before-commit.ts";
+import { EmbeddedEngine } from "../../index.ts";
+import { bullmqBackend } from "./index.ts";
 
 const connection = {};
 

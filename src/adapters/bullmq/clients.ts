@@ -1,11 +1,12 @@
-import { processLabel, processOf } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import type { LeaseShare, WorkerCard } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
-import type { QueueKeys } from "./queue-keys.js";
-import { rateOf } from "./queue-meta.js";
-import type { Batcher } from "./store/batcher.js";
-import { readEntries } from "./store/reads.js";
+import { isEngineError } from "../../base/errors.ts";
+import { processLabel, processOf } from "../../coordination/ownership/process-label.ts";
+import type { LeaseShare } from "../../jobs/core/lease-share.ts";
+import type { WorkerCard } from "../../jobs/core/presence.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import { rateOf } from "./queue-meta.ts";
+import type { Batcher } from "./store/batcher.ts";
+import { readEntries } from "./store/reads.ts";
 
 interface Listed {
   readonly name: string;

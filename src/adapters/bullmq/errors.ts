@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 
 // Applications match on the codes and messages of these errors, so both are BullMQ's.
 

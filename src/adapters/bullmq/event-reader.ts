@@ -1,12 +1,14 @@
 import { once } from "node:events";
-import type { KeyRecord, Watch } from "@d-engine/client";
-import { isPassing, scopeOf } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
-import { connectionClosed } from "./errors.js";
-import type { EventFields } from "./events.js";
-import type { QueueKeys } from "./queue-keys.js";
-import type { Batcher } from "./store/batcher.js";
-import { textOf } from "./store/cache.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { KeyRecord, Watch } from "../../client/api/watch-types.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { scopeOf } from "../../coordination/recipe-ports.ts";
+import { connectionClosed } from "./errors.ts";
+import type { EventFields } from "./events.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import type { Batcher } from "./store/batcher.ts";
+import { textOf } from "./store/cache.ts";
 
 /** An event with its id, `REVISION-INDEX`. */
 export type StreamEntry = [id: string, fields: string[]];

@@ -1,12 +1,12 @@
-import type { EngineClient } from "@d-engine/client";
-import { isPassing } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { removeSpan } from "../remove-all.js";
-import type { QueueKeys } from "./queue-keys.js";
-import type { Meta } from "./queue-meta.js";
-import { textOf } from "./store/cache.js";
-import { readCounts, readEntries, readJson, type Store } from "./store/reads.js";
-import { warnAbout } from "./warn-about.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { removeSpan } from "../remove-all.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import type { Meta } from "./queue-meta.ts";
+import { textOf } from "./store/cache.ts";
+import { readCounts, readEntries, readJson, type Store } from "./store/reads.ts";
+import { warnAbout } from "./warn-about.ts";
 
 const defaultMaxLength = 10_000;
 const eventsBetweenTrimsMin = 100;

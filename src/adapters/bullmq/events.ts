@@ -1,8 +1,7 @@
-import type { TxnCondition } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { noteEvents, shedEvents } from "./event-trimming.js";
-import type { QueueKeys } from "./queue-keys.js";
-import type { Draft } from "./store/draft.js";
+import { type TxnCondition, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { noteEvents, shedEvents } from "./event-trimming.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import type { Draft } from "./store/draft.ts";
 
 /** An event as a Redis stream holds it: field names alternating with their values. */
 export type EventFields = readonly string[];

@@ -1,9 +1,9 @@
-import { ClientSession } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { Queue, setDefaultBackendFactory, Worker, type WorkerOptions } from "bullmq";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { EmbeddedEngine } from "../../../d-engine/src/index.js";
-import { bullmqBackend } from "./index.js";
+import { EngineError } from "../../base/errors.ts";
+import { ClientSession } from "../../client/index.ts";
+import { EmbeddedEngine } from "../../index.ts";
+import { bullmqBackend } from "./index.ts";
 
 const connection = {};
 

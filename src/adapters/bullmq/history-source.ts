@@ -1,7 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
-import type { HistorySource } from "@d-engine/jobs/internal";
-import { isReversed, laneOf, readySince } from "./jobs/ready-position.js";
-import type { QueueKeys } from "./queue-keys.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { HistorySource } from "../../jobs/history/stored-history.ts";
+import { isReversed, laneOf, readySince } from "./jobs/ready-position.ts";
+import type { QueueKeys } from "./queue-keys.ts";
 
 /** Describes a queue to the code that records and reads its history. */
 export function historySourceOf(client: EngineClient, { root, index }: QueueKeys): HistorySource {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { bullmqBed, emitted, moveDate } from "../../test/bullmq-bed.js";
+import { bullmqBed, emitted, moveDate } from "../../../test/adapters/bullmq-bed.ts";
 
 const minuteMs = 60_000;
 

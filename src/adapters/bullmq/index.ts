@@ -1,6 +1,6 @@
 /**
  * Runs BullMQ 6 on the engine instead of Redis. Start with {@link bullmqBackend}.
- * @module @d-engine/adapters/bullmq
+ * @module d-engine/adapters/bullmq
  */
 
 export type {
@@ -8,7 +8,7 @@ export type {
   InspectedJob,
   InspectedState,
   QueueInspector,
-} from "@d-engine/jobs/internal";
-export type { BullmqBackendOptions } from "./bullmq-backend.js";
-export { bullmqBackend } from "./bullmq-backend.js";
-export { inspectQueue } from "./inspect/inspect-queue.js";
+} from "../../jobs/inspect/queue-inspector.ts";
+export type { BullmqBackendOptions } from "./bullmq-backend.ts";
+export { bullmqBackend } from "./bullmq-backend.ts";
+export { inspectQueue } from "./inspect/inspect-queue.ts";

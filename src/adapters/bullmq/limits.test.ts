@@ -1,7 +1,4 @@
 import { once } from "node:events";
-import type { EngineClient } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import { LeaseShare } from "@d-engine/jobs/internal";
 import {
   FlowProducer,
   type Job,
@@ -12,10 +9,13 @@ import {
   type WorkerOptions,
 } from "bullmq";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { fillStore, testEngine, untilFull } from "../../../jobs/test/engine-bed.js";
-import { nodeClock } from "../../../storage/src/index.js";
-import { bullmqBackend, inspectQueue } from "./index.js";
-import { batcherOf } from "./store/batcher.js";
+import { fillStore, testEngine, untilFull } from "../../../test/jobs/engine-bed.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/index.ts";
+import { LeaseShare } from "../../jobs/core/lease-share.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { bullmqBackend, inspectQueue } from "./index.ts";
+import { batcherOf } from "./store/batcher.ts";
 
 const connection = {};
 const root = "_coordination/bullmq/mails/";

@@ -1,6 +1,7 @@
-import { recipePrefix } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { LIVE, sortable } from "@d-engine/jobs/internal";
+import { EngineError } from "../../base/errors.ts";
+import { recipePrefix } from "../../coordination/recipe-keys.ts";
+import { LIVE } from "../../jobs/core/presence.ts";
+import { sortable } from "../../jobs/core/sortable.ts";
 
 /** The index that a job is in. `ready` holds BullMQ's waiting and prioritized jobs. */
 export const INDEXES = [

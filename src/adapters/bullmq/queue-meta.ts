@@ -1,6 +1,6 @@
-import { emit, wake } from "./events.js";
-import type { QueueKeys } from "./queue-keys.js";
-import type { Draft } from "./store/draft.js";
+import { emit, wake } from "./events.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import type { Draft } from "./store/draft.ts";
 
 /** BullMQ's settings of a queue, such as `paused`, `concurrency`, `max` and `duration`. */
 export type Meta = Readonly<Partial<Record<string, string>>>;

@@ -1,12 +1,12 @@
-import { inSteps } from "./bulk.js";
-import { CHILD_LISTS } from "./jobs/children.js";
-import { type JobName, readChildIds, splitJobKey } from "./jobs/job-key.js";
-import { isSpared, remove, removeOne, removeUnprocessedChildren } from "./jobs/remove.js";
-import { StoredJob } from "./jobs/stored-job.js";
-import type { QueueKeys } from "./queue-keys.js";
-import type { Batcher } from "./store/batcher.js";
-import { isTooLarge } from "./store/commit.js";
-import { readEntries, readTexts } from "./store/reads.js";
+import { inSteps } from "./bulk.ts";
+import { CHILD_LISTS } from "./jobs/children.ts";
+import { type JobName, readChildIds, splitJobKey } from "./jobs/job-key.ts";
+import { isSpared, remove, removeOne, removeUnprocessedChildren } from "./jobs/remove.ts";
+import { StoredJob } from "./jobs/stored-job.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import type { Batcher } from "./store/batcher.ts";
+import { isTooLarge } from "./store/commit.ts";
+import { readEntries, readTexts } from "./store/reads.ts";
 
 /** A job with all its descendants, or only the descendants that have neither finished nor started. */
 type Scope = "all" | "unprocessed";

@@ -1,7 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
-import { loggerOf } from "@d-engine/coordination/internal";
-import { warn } from "../warn.js";
-import { listedName, type QueueKeys } from "./queue-keys.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { loggerOf } from "../../coordination/recipe-ports.ts";
+import { warn } from "../warn.ts";
+import { listedName, type QueueKeys } from "./queue-keys.ts";
 
 /** Reports a problem that BullMQ has no event for: to the engine's logger, or else as a warning. */
 export function warnAbout(

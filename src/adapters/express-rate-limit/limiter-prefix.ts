@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
-import { storeLocal } from "../store-local.js";
-import { warn } from "../warn.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { storeLocal } from "../store-local.ts";
+import { warn } from "../warn.ts";
 
 export interface Limiter {
   readonly windowMs: number;

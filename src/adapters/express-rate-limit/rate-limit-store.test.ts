@@ -1,8 +1,6 @@
 import { MemoryStore, rateLimit } from "express-rate-limit";
 import * as fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
-import { StoreBed } from "../../../coordination/test/bed/index.js";
-import { EmbeddedEngine } from "../../../d-engine/src/index.js";
 import {
   centuryMs,
   collectWarnings,
@@ -11,10 +9,12 @@ import {
   minuteMs,
   oddNames,
   operation,
-} from "../../test/differential.js";
-import { type Middleware, TestApps } from "../../test/test-apps.js";
-import { testEngine } from "../../test/test-engine.js";
-import { rateLimitStore } from "./index.js";
+} from "../../../test/adapters/differential.ts";
+import { type Middleware, TestApps } from "../../../test/adapters/test-apps.ts";
+import { testEngine } from "../../../test/adapters/test-engine.ts";
+import { StoreBed } from "../../../test/coordination/bed/index.ts";
+import { EmbeddedEngine } from "../../index.ts";
+import { rateLimitStore } from "./index.ts";
 
 const engine = await testEngine();
 const { client } = engine;

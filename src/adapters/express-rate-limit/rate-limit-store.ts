@@ -1,10 +1,15 @@
-import type { EngineClient, KeyRecord, TxnStep, TxnStepResult } from "@d-engine/client";
-import { declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
-import { configures, isClient, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { ttlOf } from "../expiry.js";
-import { deletesOf, endsMsOf, WindowKeySpace, type WindowKeys } from "../window-keys.js";
-import { limiterPrefix } from "./limiter-prefix.js";
+import { EngineError } from "../../base/errors.ts";
+import { isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { shownArgument } from "../../client/api/arguments/shown-argument.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { TxnStep, TxnStepResult } from "../../client/api/kv/txn-steps.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import { configures, waits, withClient } from "../../coordination/promised/with-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { ttlOf } from "../expiry.ts";
+import { deletesOf, endsMsOf, WindowKeySpace, type WindowKeys } from "../window-keys.ts";
+import { limiterPrefix } from "./limiter-prefix.ts";
 
 /** A client's hit count in the current window. */
 export interface RateLimitHits {

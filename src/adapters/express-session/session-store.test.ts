@@ -10,10 +10,10 @@ import {
   minuteMs,
   oddNames,
   operation,
-} from "../../test/differential.js";
-import { type Middleware, TestApps } from "../../test/test-apps.js";
-import { testEngine } from "../../test/test-engine.js";
-import { sessionStore } from "./index.js";
+} from "../../../test/adapters/differential.ts";
+import { type Middleware, TestApps } from "../../../test/adapters/test-apps.ts";
+import { testEngine } from "../../../test/adapters/test-engine.ts";
+import { sessionStore } from "./index.ts";
 
 declare module "express-session" {
   interface SessionData {

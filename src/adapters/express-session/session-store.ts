@@ -1,11 +1,13 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
-import { isClient, streams, waits, withClient } from "@d-engine/coordination/internal";
 import session from "express-session";
-import { Entries } from "../entries.js";
-import { claimPrefix } from "../prefix-claims.js";
-import { warn } from "../warn.js";
-import { isWorthWriting, readLive, type StoredSession, storedSession } from "./stored-session.js";
+import { checkOf, isNumber, isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { streams, waits, withClient } from "../../coordination/promised/with-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { Entries } from "../entries.ts";
+import { claimPrefix } from "../prefix-claims.ts";
+import { warn } from "../warn.ts";
+import { isWorthWriting, readLive, type StoredSession, storedSession } from "./stored-session.ts";
 
 /** Options for `sessionStore`. */
 export interface SessionStoreOptions {

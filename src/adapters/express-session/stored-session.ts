@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
 import type { SessionData } from "express-session";
+import { EngineError } from "../../base/errors.ts";
 
 /** The JSON value stored for each session. */
 export interface StoredSession {

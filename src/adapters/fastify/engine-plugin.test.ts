@@ -1,7 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
 import fastify from "fastify";
 import { expect, it } from "vitest";
-import { type EngineOfApp, enginePlugin } from "./index.js";
+import type { EngineClient } from "../../client/index.ts";
+import { type EngineOfApp, enginePlugin } from "./index.ts";
 
 declare module "fastify" {
   interface FastifyInstance {

@@ -1,5 +1,6 @@
-import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
-import type { EngineOfApp, StartEngine } from "../engine-of-app.js";
+import { isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineOfApp, StartEngine } from "../engine-of-app.ts";
 
 /** The subset of a Fastify instance that the plugin uses. */
 export interface FastifyApp {

@@ -1,8 +1,8 @@
 /**
  * A Fastify plugin that starts and closes an engine with the app. Start with {@link enginePlugin}.
- * @module @d-engine/adapters/fastify
+ * @module d-engine/adapters/fastify
  */
 
-export type { EngineOfApp, StartEngine } from "../engine-of-app.js";
-export type { EnginePluginOptions, FastifyApp } from "./engine-plugin.js";
-export { enginePlugin } from "./engine-plugin.js";
+export type { EngineOfApp, StartEngine } from "../engine-of-app.ts";
+export type { EnginePluginOptions, FastifyApp } from "./engine-plugin.ts";
+export { enginePlugin } from "./engine-plugin.ts";

@@ -1,4 +1,4 @@
-import type { Bytes } from "@d-engine/client";
+import type { Bytes } from "../../client/api/client-types.ts";
 
 /** Bytes as a string with one character for each. It compares in byte order, and can be a map's key. */
 export type Binary = string;

@@ -1,8 +1,8 @@
 /* The BullMQ backend keeps its jobs under other keys, so a command on BullMQ's would find nothing. */
-import { knownQueueOf } from "../bullmq/known-queues.js";
-import { type Binary, binaryOf, textOf } from "./binary.js";
-import { literalStartOf } from "./glob.js";
-import { fail, type Reply } from "./reply.js";
+import { knownQueueOf } from "../bullmq/known-queues.ts";
+import { type Binary, binaryOf, textOf } from "./binary.ts";
+import { literalStartOf } from "./glob.ts";
+import { fail, type Reply } from "./reply.ts";
 
 /** @throws ReplyError if `key` is one of BullMQ's */
 export function refuseBullmqKey(key: Binary): void {

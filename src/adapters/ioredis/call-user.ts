@@ -1,4 +1,4 @@
-import { realTime } from "@d-engine/core";
+import { realTime } from "../../base/timing/real-time.ts";
 
 /** Also reports the outcome of `promise` to `callback`, which then counts as handling a rejection. */
 export function withCallback<T>(promise: Promise<T>, callback: unknown): Promise<T> {

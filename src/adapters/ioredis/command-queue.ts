@@ -1,11 +1,12 @@
-import { isFull } from "@d-engine/client/internal";
-import { runningOn } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, realTime } from "@d-engine/core";
-import type { Binary } from "./binary.js";
-import { type Call, runCalls } from "./commands/run-calls.js";
-import type { Reply } from "./reply.js";
-import type { Source } from "./source.js";
-import type { Databases } from "./store/databases.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import { isFull } from "../../client/api/retry.ts";
+import { runningOn } from "../../coordination/recipe-ports.ts";
+import type { Binary } from "./binary.ts";
+import { type Call, runCalls } from "./commands/run-calls.ts";
+import type { Reply } from "./reply.ts";
+import type { Source } from "./source.ts";
+import type { Databases } from "./store/databases.ts";
 
 /** One command, or one `MULTI`. */
 export type Task =

@@ -1,17 +1,17 @@
-import { type Binary, textOf } from "./binary.js";
-import { bullmqListing, refuseBullmqKey } from "./bullmq-keys.js";
-import { CommandQueue, type Task } from "./command-queue.js";
-import { type Args, type Arity, type DataCommand, isKeyAt } from "./commands/command.js";
-import { COMMANDS } from "./commands/command-table.js";
-import { integerOf } from "./commands/numbers.js";
-import { DELETE_PART_KEYS, deleteMany } from "./commands/whole-database.js";
-import { Multi, type Watched } from "./multi.js";
-import { INSTEAD_OF_LUA, REFUSED, refuse } from "./refusals.js";
-import { fail, failArity, type Reply } from "./reply.js";
-import type { Source } from "./source.js";
-import { withOutcome } from "./store/database.js";
-import { DATABASE_COUNT } from "./store/databases.js";
-import { publish, type Subscriptions } from "./subscriptions.js";
+import { type Binary, textOf } from "./binary.ts";
+import { bullmqListing, refuseBullmqKey } from "./bullmq-keys.ts";
+import { CommandQueue, type Task } from "./command-queue.ts";
+import { type Args, type Arity, type DataCommand, isKeyAt } from "./commands/command.ts";
+import { COMMANDS } from "./commands/command-table.ts";
+import { integerOf } from "./commands/numbers.ts";
+import { DELETE_PART_KEYS, deleteMany } from "./commands/whole-database.ts";
+import { Multi, type Watched } from "./multi.ts";
+import { INSTEAD_OF_LUA, REFUSED, refuse } from "./refusals.ts";
+import { fail, failArity, type Reply } from "./reply.ts";
+import type { Source } from "./source.ts";
+import { withOutcome } from "./store/database.ts";
+import { DATABASE_COUNT } from "./store/databases.ts";
+import { publish, type Subscriptions } from "./subscriptions.ts";
 
 /** The commands that use the state of a connection. */
 export const CONNECTION_COMMANDS: ReadonlyMap<string, Arity> = new Map(

@@ -1,4 +1,4 @@
-import type { Binary } from "./binary.js";
+import type { Binary } from "./binary.ts";
 
 /** A star, or a test of one byte. */
 type Token = "*" | ((byte: Binary) => boolean);

@@ -1,7 +1,7 @@
 /**
  * The ioredis API on top of d-engine. Start with {@link redisClass}.
- * @module @d-engine/adapters/ioredis
+ * @module d-engine/adapters/ioredis
  */
 
-export type { RedisClass, RedisClassOptions } from "./redis-class.js";
-export { redisClass } from "./redis-class.js";
+export type { RedisClass, RedisClassOptions } from "./redis-class.ts";
+export { redisClass } from "./redis-class.ts";

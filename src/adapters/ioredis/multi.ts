@@ -1,7 +1,7 @@
-import type { Binary } from "./binary.js";
-import { bytesIn, type Task } from "./command-queue.js";
-import { runCalls } from "./commands/run-calls.js";
-import { type Reply, ReplyError } from "./reply.js";
+import type { Binary } from "./binary.ts";
+import { bytesIn, type Task } from "./command-queue.ts";
+import { runCalls } from "./commands/run-calls.ts";
+import { type Reply, ReplyError } from "./reply.ts";
 
 /** The version of each watched key. A key whose version could not be read has none. */
 export type Watched = Map<Binary, number | undefined>;

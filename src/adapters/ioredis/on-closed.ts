@@ -1,5 +1,5 @@
-import type { EngineClient } from "@d-engine/client";
-import { internalsOf } from "@d-engine/coordination/internal";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { internalsOf } from "../../coordination/recipe-ports.ts";
 
 /** Calls `listener` when the client or its engine closes, perhaps twice. Returns how to unsubscribe. */
 export function onClosed(client: EngineClient, listener: () => void): () => void {

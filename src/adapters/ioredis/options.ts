@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import { DATABASE_COUNT } from "./store/databases.js";
+import { EngineError } from "../../base/errors.ts";
+import { DATABASE_COUNT } from "./store/databases.ts";
 
 /** The options of ioredis that have an effect here. All others are only kept. */
 export interface Options {

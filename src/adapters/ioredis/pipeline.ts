@@ -1,5 +1,5 @@
-import { callUser, withCallback } from "./call-user.js";
-import type { Reply } from "./reply.js";
+import { callUser, withCallback } from "./call-user.ts";
+import type { Reply } from "./reply.ts";
 import {
   addAllCommands,
   addCommand,
@@ -8,7 +8,7 @@ import {
   requestOf,
   resultOf,
   SUBMIT,
-} from "./request.js";
+} from "./request.ts";
 
 type Outcome = [error: unknown] | [error: null, result: unknown];
 

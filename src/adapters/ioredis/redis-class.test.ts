@@ -1,11 +1,11 @@
 import { once } from "node:events";
-import { EngineError } from "@d-engine/core";
 import { Queue } from "bullmq";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { many, redisBed } from "../../test/redis-bed.js";
-import { bullmqBackend } from "../bullmq/index.js";
-import { WAITING_MAX } from "./command-queue.js";
-import { redisClass } from "./index.js";
+import { many, redisBed } from "../../../test/adapters/redis-bed.ts";
+import { EngineError } from "../../base/errors.ts";
+import { bullmqBackend } from "../bullmq/index.ts";
+import { WAITING_MAX } from "./command-queue.ts";
+import { redisClass } from "./index.ts";
 
 const closed = "Connection is closed.";
 

@@ -1,11 +1,12 @@
-import type { EngineClient } from "@d-engine/client";
-import { declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
 import type { Redis as IoRedis } from "ioredis";
-import { RedisClient } from "./redis-client.js";
-import { refuse } from "./refusals.js";
-import { ReplyError } from "./reply.js";
-import { Source } from "./source.js";
+import { isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { RedisClient } from "./redis-client.ts";
+import { refuse } from "./refusals.ts";
+import { ReplyError } from "./reply.ts";
+import { Source } from "./source.ts";
 
 /** Options for `redisClass`. */
 export interface RedisClassOptions {

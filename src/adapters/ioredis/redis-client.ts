@@ -1,12 +1,13 @@
 import { EventEmitter } from "node:events";
-import { isEngineError, realTime } from "@d-engine/core";
-import { warn } from "../warn.js";
-import { callUser, withCallback } from "./call-user.js";
-import { Connection } from "./connection.js";
-import { onClosed } from "./on-closed.js";
-import { type Options, optionsOf } from "./options.js";
-import { outcomesOf, Pipeline } from "./pipeline.js";
-import type { Reply } from "./reply.js";
+import { isEngineError } from "../../base/errors.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import { warn } from "../warn.ts";
+import { callUser, withCallback } from "./call-user.ts";
+import { Connection } from "./connection.ts";
+import { onClosed } from "./on-closed.ts";
+import { type Options, optionsOf } from "./options.ts";
+import { outcomesOf, Pipeline } from "./pipeline.ts";
+import type { Reply } from "./reply.ts";
 import {
   addAllCommands,
   addCommand,
@@ -17,10 +18,10 @@ import {
   requestOf,
   resultOf,
   SUBMIT,
-} from "./request.js";
-import { ScanStream, type ScanStreamOptions } from "./scan-stream.js";
-import type { Source } from "./source.js";
-import { Subscriptions } from "./subscriptions.js";
+} from "./request.ts";
+import { ScanStream, type ScanStreamOptions } from "./scan-stream.ts";
+import type { Source } from "./source.ts";
+import { Subscriptions } from "./subscriptions.ts";
 
 type Status = "wait" | "connecting" | "connect" | "ready" | "close" | "reconnecting" | "end";
 

@@ -1,4 +1,4 @@
-import { fail } from "./reply.js";
+import { fail } from "./reply.ts";
 
 const recipes = "d-engine/coordination";
 export const INSTEAD_OF_LUA = `use multi, or a lock or transact from ${recipes}; for BullMQ, use bullmqBackend`;

@@ -1,4 +1,4 @@
-import type { Binary } from "./binary.js";
+import type { Binary } from "./binary.ts";
 
 /** What a command returns, before it is decoded for the caller. Only `EXEC` returns nested errors. */
 export type Reply = Binary | number | bigint | null | Error | readonly Reply[];

@@ -1,9 +1,9 @@
 /* Converts arguments and replies as ioredis does, and gives a class its command methods. */
-import { type Binary, binaryOf, bufferOf, textOf } from "./binary.js";
-import { COMMANDS } from "./commands/command-table.js";
-import { CONNECTION_COMMANDS } from "./connection.js";
-import { REFUSED } from "./refusals.js";
-import { type Reply, ReplyError } from "./reply.js";
+import { type Binary, binaryOf, bufferOf, textOf } from "./binary.ts";
+import { COMMANDS } from "./commands/command-table.ts";
+import { CONNECTION_COMMANDS } from "./connection.ts";
+import { REFUSED } from "./refusals.ts";
+import { type Reply, ReplyError } from "./reply.ts";
 
 export type Callback = (error: unknown, result?: unknown) => void;
 

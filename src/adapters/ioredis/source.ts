@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
-import { gateOf, isPromised } from "@d-engine/coordination/internal";
-import { Databases } from "./store/databases.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { gateOf, isPromised } from "../../coordination/promised/start-gate.ts";
+import { Databases } from "./store/databases.ts";
 
 /** Where the connections of one class get their databases, which may not exist yet (rule: early-calls). */
 export class Source {

@@ -1,11 +1,11 @@
 import type { EventEmitter } from "node:events";
-import { channel } from "@d-engine/coordination";
-import { listen } from "@d-engine/coordination/internal";
-import { realTime } from "@d-engine/core";
-import { type Binary, binaryOf, bufferOf, textOf } from "./binary.js";
-import { callUser } from "./call-user.js";
-import { globOf, literalStartOf } from "./glob.js";
-import type { Databases } from "./store/databases.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { channel } from "../../coordination/channel/channel.ts";
+import { listen } from "../../coordination/channel/listen.ts";
+import { type Binary, binaryOf, bufferOf, textOf } from "./binary.ts";
+import { callUser } from "./call-user.ts";
+import { globOf, literalStartOf } from "./glob.ts";
+import type { Databases } from "./store/databases.ts";
 
 type Listening = Awaited<ReturnType<typeof listen>>;
 

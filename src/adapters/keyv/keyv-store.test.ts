@@ -3,7 +3,6 @@ import * as fc from "fast-check";
 import Keyv from "keyv";
 import Keyv6 from "keyv-6";
 import * as vitest from "vitest";
-import { EmbeddedEngine } from "../../../d-engine/src/index.js";
 import {
   centuryMs,
   collectWarnings,
@@ -12,10 +11,11 @@ import {
   minuteMs,
   oddNames,
   operation,
-} from "../../test/differential.js";
-import { keyvIteratorTests, keyvTestSuite } from "../../test/keyv-suite.js";
-import { testEngine } from "../../test/test-engine.js";
-import { keyvStore } from "./index.js";
+} from "../../../test/adapters/differential.ts";
+import { keyvIteratorTests, keyvTestSuite } from "../../../test/adapters/keyv-suite.ts";
+import { testEngine } from "../../../test/adapters/test-engine.ts";
+import { EmbeddedEngine } from "../../index.ts";
+import { keyvStore } from "./index.ts";
 
 const { describe, expect, it } = vitest;
 /**

@@ -1,12 +1,14 @@
 import { EventEmitter } from "node:events";
-import type { EngineClient } from "@d-engine/client";
-import { declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { isClient, streams, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { Entries } from "../entries.js";
-import { claimPrefix, type PrefixClaim } from "../prefix-claims.js";
-import { warn } from "../warn.js";
-import { UnprefixedEntries } from "./unprefixed-entries.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { streams, waits, withClient } from "../../coordination/promised/with-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { Entries } from "../entries.ts";
+import { claimPrefix, type PrefixClaim } from "../prefix-claims.ts";
+import { warn } from "../warn.ts";
+import { UnprefixedEntries } from "./unprefixed-entries.ts";
 
 /** A store to pass as the `store` option of Keyv. */
 export interface KeyvStore extends EventEmitter {

@@ -1,7 +1,8 @@
-import type { EngineClient, TxnStep } from "@d-engine/client";
-import { type Entries, textOf } from "../entries.js";
-import { isNested, isStorable } from "../entry-keys.js";
-import type { PrefixClaim } from "../prefix-claims.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { TxnStep } from "../../client/api/kv/txn-steps.ts";
+import { type Entries, textOf } from "../entries.ts";
+import { isNested, isStorable } from "../entry-keys.ts";
+import type { PrefixClaim } from "../prefix-claims.ts";
 
 /** The prefixes that a Keyv without a namespace uses. All keys under them may be its own. */
 const usedWhole = new WeakSet<PrefixClaim>();

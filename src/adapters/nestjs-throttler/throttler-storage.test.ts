@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { fakeDate, minuteMs } from "../../test/differential.js";
-import { testEngine } from "../../test/test-engine.js";
-import { throttlerStorage } from "./index.js";
+import { fakeDate, minuteMs } from "../../../test/adapters/differential.ts";
+import { testEngine } from "../../../test/adapters/test-engine.ts";
+import { throttlerStorage } from "./index.ts";
 
 /** `tools/checks/interop/rate-limiters.test.ts` has the tests that load NestJS. */
 

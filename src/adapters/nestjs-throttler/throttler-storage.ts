@@ -1,7 +1,8 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
-import { windowCounters } from "../window-counters.js";
+import { checkOf, isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { windowCounters } from "../window-counters.ts";
 
 /** A visitor's state after a request. */
 export interface ThrottlerHits {

@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
 import { expect, it } from "vitest";
-import { ENGINE, ENGINE_CLIENT, EngineModule, type EngineModuleDefinition } from "./index.js";
+import type { EngineClient } from "../../client/index.ts";
+import { ENGINE, ENGINE_CLIENT, EngineModule, type EngineModuleDefinition } from "./index.ts";
 
 /** Instantiates a module's providers in order, as NestJS does. */
 async function provide({ providers }: EngineModuleDefinition, given: Map<unknown, unknown>) {

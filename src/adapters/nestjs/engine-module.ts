@@ -1,5 +1,6 @@
-import { declareCall, isArray, isFunction, isOptions, optional } from "@d-engine/client/internal";
-import type { EngineOfApp, StartEngine } from "../engine-of-app.js";
+import { isArray, isFunction, isOptions, optional } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineOfApp, StartEngine } from "../engine-of-app.ts";
 
 /** Injection token for the engine's client: `@Inject(ENGINE_CLIENT) client: EngineClient`. */
 export const ENGINE_CLIENT = Symbol.for("d-engine/client");

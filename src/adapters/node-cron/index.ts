@@ -1,7 +1,7 @@
 /**
  * Runs each node-cron execution in only one process. Start with {@link runCoordinator}.
- * @module @d-engine/adapters/node-cron
+ * @module d-engine/adapters/node-cron
  */
 
-export type { RunCoordinator, RunCoordinatorOptions } from "./run-coordinator.js";
-export { runCoordinator } from "./run-coordinator.js";
+export type { RunCoordinator, RunCoordinatorOptions } from "./run-coordinator.ts";
+export { runCoordinator } from "./run-coordinator.ts";

@@ -1,8 +1,8 @@
 import cron from "node-cron";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
-import { centuryMs } from "../../test/differential.js";
-import { runCoordinator } from "./index.js";
+import { centuryMs } from "../../../test/adapters/differential.ts";
+import { type BedClient, follow, StoreBed } from "../../../test/coordination/bed/index.ts";
+import { runCoordinator } from "./index.ts";
 
 let bed: StoreBed;
 /** The scheduled times at which each process ran the task, in order. */

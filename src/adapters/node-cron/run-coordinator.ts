@@ -1,15 +1,13 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
-import {
-  claim,
-  isClient,
-  isSkippedByBuild,
-  waits,
-  withClient,
-} from "@d-engine/coordination/internal";
-import { keyOf } from "../entry-keys.js";
-import { TTL_MS_MAX } from "../expiry.js";
-import { claimPrefix } from "../prefix-claims.js";
+import { checkOf, isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { claim } from "../../coordination/claim/claim.ts";
+import { isSkippedByBuild } from "../../coordination/internal/framework-build.ts";
+import { waits, withClient } from "../../coordination/promised/with-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { keyOf } from "../entry-keys.ts";
+import { TTL_MS_MAX } from "../expiry.ts";
+import { claimPrefix } from "../prefix-claims.ts";
 
 /** A coordinator to pass to `cron.setRunCoordinator` in node-cron 4. */
 export interface RunCoordinator {

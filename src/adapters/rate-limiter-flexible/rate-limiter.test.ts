@@ -7,9 +7,14 @@ import {
   RateLimiterUnion,
 } from "rate-limiter-flexible";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { expectSameResults, fakeDate, oddNames, operation } from "../../test/differential.js";
-import { testEngine } from "../../test/test-engine.js";
-import { type RateLimiterOptions, rateLimiter } from "./index.js";
+import {
+  expectSameResults,
+  fakeDate,
+  oddNames,
+  operation,
+} from "../../../test/adapters/differential.ts";
+import { testEngine } from "../../../test/adapters/test-engine.ts";
+import { type RateLimiterOptions, rateLimiter } from "./index.ts";
 
 const { client, newPrefix } = await testEngine();
 const limiterOf = (options: Partial<RateLimiterOptions> = {}) =>

@@ -1,12 +1,13 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isObject, isText, optional } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
 import {
   RateLimiterRedis,
   RateLimiterRes,
   type RateLimiterStoreAbstract,
 } from "rate-limiter-flexible";
-import { type WindowCount, type WindowCounters, windowCounters } from "../window-counters.js";
+import { checkOf, isObject, isText, optional } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { type WindowCount, type WindowCounters, windowCounters } from "../window-counters.ts";
 
 /** Options for `rateLimiter`: those of the library's own stores without `storeClient`, and a prefix. */
 export type RateLimiterOptions = Omit<

@@ -1,9 +1,11 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient, LeaseTime } from "@d-engine/client/internal";
-import { isPassing } from "@d-engine/coordination/internal";
-import { isEngineError, sleep } from "@d-engine/core";
-import { ExecutionError, type ExecutionStats, ResourceLockedError } from "./errors.js";
-import type { Settings } from "./settings.js";
+import { isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { LeaseTime } from "../../client/api/kv/lease-time.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { ExecutionError, type ExecutionStats, ResourceLockedError } from "./errors.ts";
+import type { Settings } from "./settings.ts";
 
 /** The result of one transaction. */
 export interface Applied {

@@ -1,4 +1,4 @@
-import type { EngineClient } from "@d-engine/client";
+import type { EngineClient } from "../../client/api/engine-client.ts";
 
 /** The outcome of one attempt, in redlock's format. The cluster counts as a single voter. */
 export interface ExecutionStats {

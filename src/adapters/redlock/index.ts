@@ -1,11 +1,11 @@
 /**
  * The redlock 5 API on top of a d-engine cluster. Start with {@link Redlock}.
- * @module @d-engine/adapters/redlock
+ * @module d-engine/adapters/redlock
  */
 
-export type { ExecutionResult, ExecutionStats } from "./errors.js";
-export { ExecutionError, ResourceLockedError } from "./errors.js";
-export { Lock } from "./lock.js";
-export { Redlock } from "./redlock.js";
-export type { Settings } from "./settings.js";
-export type { RedlockAbortSignal } from "./while-extended.js";
+export type { ExecutionResult, ExecutionStats } from "./errors.ts";
+export { ExecutionError, ResourceLockedError } from "./errors.ts";
+export { Lock } from "./lock.ts";
+export { Redlock } from "./redlock.ts";
+export type { Settings } from "./settings.ts";
+export type { RedlockAbortSignal } from "./while-extended.ts";

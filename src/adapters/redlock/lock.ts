@@ -1,5 +1,5 @@
-import type { ExecutionResult, ExecutionStats } from "./errors.js";
-import type { Redlock } from "./redlock.js";
+import type { ExecutionResult, ExecutionStats } from "./errors.ts";
+import type { Redlock } from "./redlock.ts";
 
 /** Constructor arguments for `Lock`. */
 export interface LockParts {

@@ -1,9 +1,14 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
-import { centuryMs, expectSameResults, minuteMs, operation } from "../../test/differential.js";
-import { RedlockModel } from "../../test/redlock-model.js";
-import { ExecutionError, Redlock, ResourceLockedError } from "./index.js";
+import {
+  centuryMs,
+  expectSameResults,
+  minuteMs,
+  operation,
+} from "../../../test/adapters/differential.ts";
+import { RedlockModel } from "../../../test/adapters/redlock-model.ts";
+import { type BedClient, follow, StoreBed } from "../../../test/coordination/bed/index.ts";
+import { ExecutionError, Redlock, ResourceLockedError } from "./index.ts";
 
 let bed: StoreBed;
 let a: BedClient;

@@ -1,29 +1,22 @@
 import { EventEmitter } from "node:events";
-import type { EngineClient, TxnStep } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  declareCall,
-  isArray,
-  isFunction,
-  isOptions,
-  LeaseTime,
-  shownArgument,
-  txnParts,
-} from "@d-engine/client/internal";
-import {
-  absentClient,
-  type ClientGate,
-  gateOf,
-  isClient,
-  programDateMsOf,
-} from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { ttlOf } from "../expiry.js";
-import { type Applied, type Operation, repeat, type Success } from "./attempts.js";
-import { ExecutionError, type ExecutionResult } from "./errors.js";
-import { Lock } from "./lock.js";
-import { SETTING_CHECKS, SETTING_DEFAULTS, type Settings, withSettings } from "./settings.js";
-import { type RedlockAbortSignal, whileExtended } from "./while-extended.js";
+import { EngineError } from "../../base/errors.ts";
+import { isArray, isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { shownArgument } from "../../client/api/arguments/shown-argument.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { LeaseTime } from "../../client/api/kv/lease-time.ts";
+import { type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { programDateMsOf } from "../../coordination/internal/test-date.ts";
+import { type ClientGate, gateOf } from "../../coordination/promised/start-gate.ts";
+import { absentClient } from "../../coordination/promised/with-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { ttlOf } from "../expiry.ts";
+import { type Applied, type Operation, repeat, type Success } from "./attempts.ts";
+import { ExecutionError, type ExecutionResult } from "./errors.ts";
+import { Lock } from "./lock.ts";
+import { SETTING_CHECKS, SETTING_DEFAULTS, type Settings, withSettings } from "./settings.ts";
+import { type RedlockAbortSignal, whileExtended } from "./while-extended.ts";
 
 const settingsCheck = isOptions<Settings>(SETTING_CHECKS);
 const checkNew = declareCall("new Redlock", { client: isClient, settings: settingsCheck });

@@ -1,4 +1,4 @@
-import { checkOf, type FieldChecks, isNumber } from "@d-engine/client/internal";
+import { checkOf, type FieldChecks, isNumber } from "../../client/api/arguments/checks.ts";
 
 /** Redlock's settings, with the same defaults. */
 export interface Settings {

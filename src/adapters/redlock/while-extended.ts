@@ -1,8 +1,8 @@
-import { LeaseTime } from "@d-engine/client/internal";
-import { underLock } from "@d-engine/coordination/internal";
-import type { Clock, Timer } from "@d-engine/core";
-import { ExecutionError } from "./errors.js";
-import type { Lock } from "./lock.js";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { LeaseTime } from "../../client/api/kv/lease-time.ts";
+import { underLock } from "../../coordination/internal/scopes.ts";
+import { ExecutionError } from "./errors.ts";
+import type { Lock } from "./lock.ts";
 
 /** Aborts when the lock is lost. As in redlock, `error` holds the reason. */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };

@@ -1,23 +1,19 @@
-import type { EngineClient } from "@d-engine/client";
-import { type Channel, channel } from "@d-engine/coordination";
-import {
-  gateOf,
-  isPromised,
-  type ListenEvent,
-  type Listening,
-  listen,
-} from "@d-engine/coordination/internal";
-import { assertNever, isEngineError } from "@d-engine/core";
 import {
   ClusterAdapterWithHeartbeat,
   type ClusterMessage,
   type ClusterResponse,
   MessageType,
 } from "socket.io-adapter";
-import { warn } from "../warn.js";
-import { decodeMessage, encodeMessage } from "./message-codec.js";
-import { MessageParts } from "./message-parts.js";
-import type { SocketAdapterOptions } from "./options.js";
+import { isEngineError } from "../../base/errors.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { type Channel, channel } from "../../coordination/channel/channel.ts";
+import { type ListenEvent, type Listening, listen } from "../../coordination/channel/listen.ts";
+import { gateOf, isPromised } from "../../coordination/promised/start-gate.ts";
+import { warn } from "../warn.ts";
+import { decodeMessage, encodeMessage } from "./message-codec.ts";
+import { MessageParts } from "./message-parts.ts";
+import type { SocketAdapterOptions } from "./options.ts";
 
 /** The part of Socket.IO's namespace that the adapter reads. */
 export interface Namespace {

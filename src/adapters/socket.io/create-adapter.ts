@@ -1,10 +1,11 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isFunction, isOptions, isText } from "@d-engine/client/internal";
-import { isClient } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
 import type { Adapter } from "socket.io-adapter";
-import { ChannelAdapter, type Namespace } from "./channel-adapter.js";
-import type { SocketAdapterOptions } from "./options.js";
+import { EngineError } from "../../base/errors.ts";
+import { checkOf, isFunction, isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { ChannelAdapter, type Namespace } from "./channel-adapter.ts";
+import type { SocketAdapterOptions } from "./options.ts";
 
 const isDelay = checkOf("a number of milliseconds, from 1 to 2^31 - 1", (ms) => {
   return typeof ms === "number" && ms >= 1 && ms < 2 ** 31;

@@ -4,8 +4,9 @@
  *
  *   index of the part (1 byte) | number of parts (1 byte) | sender (16 bytes) | a piece of the message
  */
-import { CHANNEL_VALUE_BYTES_MAX } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+
+import { EngineError } from "../../base/errors.ts";
+import { CHANNEL_VALUE_BYTES_MAX } from "../../wire/codec/channel.ts";
 
 const headerBytes = 18;
 const pieceBytesMax = CHANNEL_VALUE_BYTES_MAX - headerBytes;

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { follow, StoreBed } from "../../../coordination/test/bed/index.js";
-import { collectWarnings } from "../../test/differential.js";
-import { unstorageDriver } from "./index.js";
+import { collectWarnings } from "../../../test/adapters/differential.ts";
+import { follow, StoreBed } from "../../../test/coordination/bed/index.ts";
+import { EngineError } from "../../base/errors.ts";
+import { unstorageDriver } from "./index.ts";
 
 /** A watcher that is cut off while another process writes. */
 async function cutOffWatcher() {

@@ -1,9 +1,14 @@
-import type { EngineClient, Watch, WatchEvent } from "@d-engine/client";
-import { AbstractKvClient, inCleanContext } from "@d-engine/client/internal";
-import { isAccessError, isPassing, retryBackoff } from "@d-engine/coordination/internal";
-import { type Backoff, isEngineError, sleep } from "@d-engine/core";
-import type { Entries } from "../entries.js";
-import { warn } from "../warn.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Backoff } from "../../base/timing/backoff.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { inCleanContext } from "../../client/api/clean-context.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { Watch, WatchEvent } from "../../client/api/watch-types.ts";
+import { isAccessError, isPassing } from "../../coordination/internal/passing-errors.ts";
+import { retryBackoff } from "../../coordination/internal/retry-backoff.ts";
+import type { Entries } from "../entries.ts";
+import { warn } from "../warn.ts";
 
 export interface FollowSetup {
   readonly client: EngineClient;

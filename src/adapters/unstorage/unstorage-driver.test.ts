@@ -1,7 +1,6 @@
 import * as fc from "fast-check";
 import { createStorage, type Storage, type StorageValue } from "unstorage";
 import { describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../../../d-engine/src/index.js";
 import {
   centuryMs,
   collectWarnings,
@@ -9,9 +8,10 @@ import {
   fakeDate,
   oddNames,
   operation,
-} from "../../test/differential.js";
-import { testEngine } from "../../test/test-engine.js";
-import { unstorageDriver } from "./index.js";
+} from "../../../test/adapters/differential.ts";
+import { testEngine } from "../../../test/adapters/test-engine.ts";
+import { EmbeddedEngine } from "../../index.ts";
+import { unstorageDriver } from "./index.ts";
 
 const engine = await testEngine();
 const { client } = engine;

@@ -1,10 +1,13 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isOptions, isText, shownArgument } from "@d-engine/client/internal";
-import { configures, isClient, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { Entries } from "../entries.js";
-import { claimPrefix } from "../prefix-claims.js";
-import { followEntries } from "./follow-entries.js";
+import { EngineError } from "../../base/errors.ts";
+import { checkOf, isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { shownArgument } from "../../client/api/arguments/shown-argument.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { configures, waits, withClient } from "../../coordination/promised/with-client.ts";
+import { isClient } from "../../coordination/recipe-checks.ts";
+import { Entries } from "../entries.ts";
+import { claimPrefix } from "../prefix-claims.ts";
+import { followEntries } from "./follow-entries.ts";
 
 type ChangeListener = (event: "update" | "remove", key: string) => unknown;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Backoff, backoffMs } from "./backoff.js";
+import { Backoff, backoffMs } from "./backoff.ts";
 
 const policy = { firstMs: 50, maxMs: 1_000 };
 

@@ -1,4 +1,4 @@
-import type { CancelSignal } from "../ports/cancel-signal.js";
+import type { CancelSignal } from "../ports/cancel-signal.ts";
 
 /** A replacement for `AbortController` and its signal that is about 50 times cheaper. */
 export class Cancellation implements CancelSignal {

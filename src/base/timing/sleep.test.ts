@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { abortable, sleep } from "./sleep.js";
+import { abortable, sleep } from "./sleep.ts";
 
 function manualClock() {
   const timers = new Set<() => void>();

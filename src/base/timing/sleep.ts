@@ -1,5 +1,5 @@
-import type { CancelSignal } from "../ports/cancel-signal.js";
-import type { Clock } from "../ports/clock.js";
+import type { CancelSignal } from "../ports/cancel-signal.ts";
+import type { Clock } from "../ports/clock.ts";
 
 export interface SleepOptions {
   readonly signal?: CancelSignal | undefined;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { TokenBucket } from "./token-bucket.js";
+import { TokenBucket } from "./token-bucket.ts";
 
 describe("TokenBucket", () => {
   it("returns how long the caller must wait after overdrawing the bucket", () => {

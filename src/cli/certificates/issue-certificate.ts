@@ -8,7 +8,7 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { isIP, SocketAddress } from "node:net";
-import { encodeDer, TAG } from "./der.js";
+import { encodeDer, TAG } from "./der.ts";
 
 const dayMs = 24 * 3_600_000;
 

@@ -1,11 +1,11 @@
-import type { AuthAdmin } from "@d-engine/client";
-import { NO_CLUSTER_SECRET_WARNING } from "@d-engine/client/internal";
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin, withAuth } from "../remote-options.js";
-import { jsonWarnings, reportIfAvailable } from "../status/cluster-warnings.js";
+import type { AuthAdmin } from "../../client/api/admin/auth-admin.ts";
+import { NO_CLUSTER_SECRET_WARNING } from "../../client/api/admin/cluster-secret-warning.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin, withAuth } from "../remote-options.ts";
+import { jsonWarnings, reportIfAvailable } from "../status/cluster-warnings.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.ts";
 
 interface CasCommandOptions extends RemoteOptions {
   readonly absent: boolean;

@@ -1,11 +1,12 @@
-import { type Compacted, type CompactOptions, isEngineError } from "@d-engine/client";
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { readRevision } from "../numbers.js";
-import { addRemoteOptions, type RemoteOptions, withClientAndAdmin } from "../remote-options.js";
-import { shownBytes } from "../space/space-output.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Compacted, CompactOptions } from "../../client/api/admin/space-types.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { readRevision } from "../numbers.ts";
+import { addRemoteOptions, type RemoteOptions, withClientAndAdmin } from "../remote-options.ts";
+import { shownBytes } from "../space/space-output.ts";
 
 const EXAMPLES = `
 Examples:

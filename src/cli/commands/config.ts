@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import type { ConfigOptions } from "../run-config.js";
-import { addSettingFlags } from "../setting-flags.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import type { ConfigOptions } from "../run-config.ts";
+import { addSettingFlags } from "../setting-flags.ts";
 
 const EXAMPLES = `
 Examples:
@@ -38,6 +38,6 @@ export function addConfigCommand(program: Command, io: CliIo, finish: Finish): v
 }
 
 /** Imports the config commands lazily, because validating settings loads the whole node package. */
-function load(): Promise<typeof import("../run-config.js")> {
-  return import("../run-config.js");
+function load(): Promise<typeof import("../run-config.ts")> {
+  return import("../run-config.ts");
 }

@@ -1,10 +1,10 @@
-import { parseHostPort } from "@d-engine/rpc";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { directoryOption } from "../directory-option.js";
-import type { Finish } from "../finish.js";
-import { timeoutOption } from "../remote-options.js";
-import { type ConsoleCommandOptions, runConsole } from "../run-console.js";
+import { parseHostPort } from "../../wire/rpc/endpoints.ts";
+import type { CliIo } from "../cli-io.ts";
+import { directoryOption } from "../directory-option.ts";
+import type { Finish } from "../finish.ts";
+import { timeoutOption } from "../remote-options.ts";
+import { type ConsoleCommandOptions, runConsole } from "../run-console.ts";
 
 const EXAMPLES = `
 Examples:

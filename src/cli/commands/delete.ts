@@ -1,11 +1,12 @@
-import type { EngineClient, KeySelection } from "@d-engine/client";
-import { EngineError, isEngineError } from "@d-engine/core";
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addKeyOptions, isRange, type KeyOptions, selectionOf } from "../key-options.js";
-import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addKeyOptions, isRange, type KeyOptions, selectionOf } from "../key-options.ts";
+import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.ts";
 
 interface DeleteCommandOptions extends RemoteOptions, KeyOptions {
   readonly batches?: boolean;

@@ -1,10 +1,10 @@
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { directoryOption } from "../directory-option.js";
-import type { ImportOptions } from "../etcd/import.js";
-import type { Finish } from "../finish.js";
-import { addMemberOptions, givenNodeId } from "../member-options.js";
-import { addRemoteOptions, type RemoteOptions, readEndpoints } from "../remote-options.js";
+import type { CliIo } from "../cli-io.ts";
+import { directoryOption } from "../directory-option.ts";
+import type { ImportOptions } from "../etcd/import.ts";
+import type { Finish } from "../finish.ts";
+import { addMemberOptions, givenNodeId } from "../member-options.ts";
+import { addRemoteOptions, type RemoteOptions, readEndpoints } from "../remote-options.ts";
 
 const IMPORT_HELP = `
 Examples:
@@ -39,7 +39,7 @@ export function addEtcdCommand(program: Command, io: CliIo, finish: Finish): voi
     .addHelpText("after", EXPORT_HELP);
   addRemoteOptions(command).action((file: string, options: RemoteOptions) =>
     finish("reads", options, async () => {
-      const { exportToEtcd } = await import("../etcd/export.js");
+      const { exportToEtcd } = await import("../etcd/export.ts");
       return await exportToEtcd(file, options, io);
     }),
   );
@@ -77,7 +77,7 @@ function addImport(etcd: Command, io: CliIo, finish: Finish): void {
     .addHelpText("after", IMPORT_HELP)
     .action((options: ImportOptions) =>
       finish("writes", options, async () => {
-        const { importFromEtcd } = await import("../etcd/import.js");
+        const { importFromEtcd } = await import("../etcd/import.ts");
         return await importFromEtcd({ ...options, nodeId: givenNodeId(command, options) }, io);
       }),
     );

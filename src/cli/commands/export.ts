@@ -1,9 +1,9 @@
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { addRemoteOptions } from "../remote-options.js";
-import { parseLimit } from "../restore-limit.js";
-import type { ExportCommandOptions, ImportCommandOptions } from "../run-export.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { addRemoteOptions } from "../remote-options.ts";
+import { parseLimit } from "../restore-limit.ts";
+import type { ExportCommandOptions, ImportCommandOptions } from "../run-export.ts";
 
 const EXPORT_EXAMPLES = `
 Examples:
@@ -61,7 +61,7 @@ export function addExportCommand(program: Command, io: CliIo, finish: Finish): v
       if (from !== undefined && command.getOptionValueSource("endpoints") === "cli")
         command.error("error: give either --from or --endpoints");
       return finish("reads", options, async () => {
-        const { exportCommand } = await import("../run-export.js");
+        const { exportCommand } = await import("../run-export.ts");
         return await exportCommand(prefix, options, io);
       });
     });
@@ -77,7 +77,7 @@ export function addImportCommand(program: Command, io: CliIo, finish: Finish): v
     .addHelpText("after", IMPORT_EXAMPLES)
     .action((file: string, options: ImportCommandOptions) =>
       finish("writes", options, async () => {
-        const { importCommand } = await import("../run-export.js");
+        const { importCommand } = await import("../run-export.ts");
         return await importCommand(file, options, io);
       }),
     );

@@ -1,19 +1,19 @@
-import type { RemoteClient } from "@d-engine/client";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addKeyOptions, isRange, type KeyOptions } from "../key-options.js";
-import { readRevision } from "../numbers.js";
-import { printRange } from "../print-range.js";
-import { escaped, jsonBytes, plainTextOf } from "../printable.js";
-import { addRangeShapeOptions, type RangeShapeOptions } from "../range-options.js";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addKeyOptions, isRange, type KeyOptions } from "../key-options.ts";
+import { readRevision } from "../numbers.ts";
+import { printRange } from "../print-range.ts";
+import { escaped, jsonBytes, plainTextOf } from "../printable.ts";
+import { addRangeShapeOptions, type RangeShapeOptions } from "../range-options.ts";
 import {
   addConsistencyOption,
   consistencyOption,
   type ReadCommandOptions,
-} from "../read-options.js";
-import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
+} from "../read-options.ts";
+import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.ts";
 
 interface GetCommandOptions
   extends RemoteOptions,

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { readId } from "../node-ids.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { readId } from "../node-ids.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.ts";
 
 const EXAMPLES = `
 Examples:

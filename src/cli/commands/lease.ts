@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import { Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { readDurationMs, readLeaseId } from "../numbers.js";
-import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { readDurationMs, readLeaseId } from "../numbers.ts";
+import { addRemoteOptions, type RemoteOptions } from "../remote-options.ts";
 import {
   type GrantCommandOptions,
   grantLease,
@@ -12,7 +12,7 @@ import {
   revokeLease,
   showLease,
   type TimeToLiveCommandOptions,
-} from "../run-lease.js";
+} from "../run-lease.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,13 +1,13 @@
-import { LOCK_KINDS } from "@d-engine/coordination/internal";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { listLocks } from "../listings/list-locks.js";
-import { listSchedules } from "../listings/list-schedules.js";
-import { readCount } from "../numbers.js";
-import { type ReleaseOptions, releaseLock } from "../release-lock.js";
-import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
-import { runSchedule } from "../run-schedule.js";
+import { LOCK_KINDS } from "../../coordination/lock/list-locks.ts";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { listLocks } from "../listings/list-locks.ts";
+import { listSchedules } from "../listings/list-schedules.ts";
+import { readCount } from "../numbers.ts";
+import { type ReleaseOptions, releaseLock } from "../release-lock.ts";
+import { addRemoteOptions, type RemoteOptions } from "../remote-options.ts";
+import { runSchedule } from "../run-schedule.ts";
 
 const LOCKS_HELP = `
 Examples:

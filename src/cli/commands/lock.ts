@@ -1,9 +1,9 @@
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { readDurationMs } from "../numbers.js";
-import { addRemoteOptions } from "../remote-options.js";
-import { type HeldCommandOptions, runHeldCommand } from "../run-held-command.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { readDurationMs } from "../numbers.ts";
+import { addRemoteOptions } from "../remote-options.ts";
+import { type HeldCommandOptions, runHeldCommand } from "../run-held-command.ts";
 
 const LOCK_HELP = `
 Examples:

@@ -1,14 +1,14 @@
-import type { KeyDescription, KeyFolder } from "@d-engine/client";
-import { shellWord } from "@d-engine/core/internal";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { table, timeCell } from "../listings/table.js";
-import { readCount } from "../numbers.js";
-import { escaped, jsonBytes, textOf } from "../printable.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
-import { shownBytes } from "../space/space-output.js";
+import { shellWord } from "../../base/shell-word.ts";
+import type { KeyDescription, KeyFolder } from "../../client/api/admin/space-types.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { table, timeCell } from "../listings/table.ts";
+import { readCount } from "../numbers.ts";
+import { escaped, jsonBytes, textOf } from "../printable.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.ts";
+import { shownBytes } from "../space/space-output.ts";
 
 interface LsOptions extends RemoteOptions {
   readonly limit: number;

@@ -1,11 +1,12 @@
-import type { ClusterMembers, MemberInfo } from "@d-engine/client";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { readId, readIds } from "../node-ids.js";
-import { escaped } from "../printable.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
+import type { ClusterMembers } from "../../client/api/admin/cluster-admin.ts";
+import type { MemberInfo } from "../../client/api/client-types.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { readId, readIds } from "../node-ids.ts";
+import { escaped } from "../printable.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.ts";
 
 interface ChangeCommandOptions extends RemoteOptions {
   readonly ifVersion?: number;

@@ -1,11 +1,11 @@
-import type { Bytes } from "@d-engine/client";
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addLifetimeOptions, type LifetimeOptions, lifetimeOf } from "../lifetime-options.js";
-import { readInputFile, readStdin } from "../read-input.js";
-import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
+import type { Bytes } from "../../client/api/client-types.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addLifetimeOptions, type LifetimeOptions, lifetimeOf } from "../lifetime-options.ts";
+import { readInputFile, readStdin } from "../read-input.ts";
+import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.ts";
 
 interface PutCommandOptions extends RemoteOptions, LifetimeOptions {
   readonly file?: string;

@@ -1,9 +1,9 @@
-import { QUEUE_STATES } from "@d-engine/console/internal";
-import type { InspectedState } from "@d-engine/jobs/internal";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { readCount } from "../numbers.js";
+import { QUEUE_STATES } from "../../console/queues/queue-catalog.ts";
+import type { InspectedState } from "../../jobs/inspect/queue-inspector.ts";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { readCount } from "../numbers.ts";
 import {
   DELETE,
   narrowed,
@@ -15,25 +15,25 @@ import {
   repairJob,
   sendSignal,
   setPaused,
-} from "../queues/change-jobs.js";
-import type { QueueOptions } from "../queues/find-queue.js";
-import { searchQueue } from "../queues/search-queue.js";
-import { type ShowFailuresOptions, showFailures } from "../queues/show-failures.js";
-import { type ShowOutputOptions, showOutput } from "../queues/show-output.js";
+} from "../queues/change-jobs.ts";
+import type { QueueOptions } from "../queues/find-queue.ts";
+import { searchQueue } from "../queues/search-queue.ts";
+import { type ShowFailuresOptions, showFailures } from "../queues/show-failures.ts";
+import { type ShowOutputOptions, showOutput } from "../queues/show-output.ts";
 import {
   listQueues,
   type ShowQueueOptions,
   showHistory,
   showJob,
   showQueue,
-} from "../queues/show-queues.js";
+} from "../queues/show-queues.ts";
 import {
   changeSchedule,
   listSchedules,
   type SchedulesOptions,
   showSchedule,
-} from "../queues/stored-schedules.js";
-import { addRemoteOptions, type RemoteOptions } from "../remote-options.js";
+} from "../queues/stored-schedules.ts";
+import { addRemoteOptions, type RemoteOptions } from "../remote-options.ts";
 
 const EXAMPLES = `
 Examples:

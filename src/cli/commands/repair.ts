@@ -1,8 +1,8 @@
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { directoryOption } from "../directory-option.js";
-import type { Finish } from "../finish.js";
-import type { RepairCommandOptions } from "../run-repair.js";
+import type { CliIo } from "../cli-io.ts";
+import { directoryOption } from "../directory-option.ts";
+import type { Finish } from "../finish.ts";
+import type { RepairCommandOptions } from "../run-repair.ts";
 
 const EXAMPLES = `
 Without --apply, --reset or --trust-copy, this only reads the data. It lists what is damaged and what a
@@ -46,7 +46,7 @@ export function addRepairCommand(program: Command, io: CliIo, finish: Finish): v
     .option("--json", "print JSON", false)
     .action((options: RepairCommandOptions) =>
       finish("reads", options, async () => {
-        const { repairData } = await import("../run-repair.js");
+        const { repairData } = await import("../run-repair.ts");
         return await repairData(options, io);
       }),
     );

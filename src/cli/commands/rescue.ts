@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { directoryOption } from "../directory-option.js";
-import type { Finish } from "../finish.js";
-import type { RescueCommandOptions } from "../run-rescue.js";
+import type { CliIo } from "../cli-io.ts";
+import { directoryOption } from "../directory-option.ts";
+import type { Finish } from "../finish.ts";
+import type { RescueCommandOptions } from "../run-rescue.ts";
 
 const EXAMPLES = `
 Example:
@@ -28,7 +28,7 @@ export function addRescueCommand(program: Command, io: CliIo, finish: Finish): v
     .option("--json", "print JSON", false)
     .action((options: RescueCommandOptions) =>
       finish("reads", options, async () => {
-        const { rescue } = await import("../run-rescue.js");
+        const { rescue } = await import("../run-rescue.ts");
         return await rescue(options, io);
       }),
     );

@@ -1,15 +1,16 @@
-import type { AuthRole, PermissionTarget } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { Argument, type Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addKeyOptions, isRange, type KeyOptions, selectionOf } from "../key-options.js";
-import { jsonBytes } from "../printable.js";
-import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.js";
-import { authChanges } from "../run-auth.js";
-import { addNamedTargets, namedTargets } from "../users/named-targets.js";
-import { permissionLines } from "../users/permission-lines.js";
+import { EngineError } from "../../base/errors.ts";
+import type { AuthRole } from "../../client/api/admin/auth-admin.ts";
+import type { PermissionTarget } from "../../client/api/admin/permission-target.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addKeyOptions, isRange, type KeyOptions, selectionOf } from "../key-options.ts";
+import { jsonBytes } from "../printable.ts";
+import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.ts";
+import { authChanges } from "../run-auth.ts";
+import { addNamedTargets, namedTargets } from "../users/named-targets.ts";
+import { permissionLines } from "../users/permission-lines.ts";
 
 const EXAMPLES = `
 Examples:

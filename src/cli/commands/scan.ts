@@ -1,18 +1,19 @@
-import type { EngineClient, KeyValue, ScanResult } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { printJsonPages, printPages } from "../print-pages.js";
-import { jsonBytes } from "../printable.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { KeyValue, ScanResult } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { printJsonPages, printPages } from "../print-pages.ts";
+import { jsonBytes } from "../printable.ts";
 import {
   addConsistencyOption,
   consistencyOption,
   type ReadCommandOptions,
-} from "../read-options.js";
-import { recordLine } from "../record-output.js";
-import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.js";
+} from "../read-options.ts";
+import { recordLine } from "../record-output.ts";
+import { addRemoteOptions, type RemoteOptions, withClient } from "../remote-options.ts";
 
 interface ScanCommandOptions extends RemoteOptions, ReadCommandOptions {
   readonly keysOnly: boolean;

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { directoryOption } from "../directory-option.js";
-import type { Finish } from "../finish.js";
-import { timeoutOption } from "../remote-options.js";
-import type { SecureOptions } from "../secure/run-secure.js";
+import type { CliIo } from "../cli-io.ts";
+import { directoryOption } from "../directory-option.ts";
+import type { Finish } from "../finish.ts";
+import { timeoutOption } from "../remote-options.ts";
+import type { SecureOptions } from "../secure/run-secure.ts";
 
 const EXAMPLES = `
 Examples:
@@ -35,7 +35,7 @@ export function addSecureCommand(program: Command, io: CliIo, finish: Finish): v
     .addHelpText("after", EXAMPLES)
     .action((addresses: readonly string[], options: SecureOptions) =>
       finish("writes", options, async () => {
-        const { runSecure } = await import("../secure/run-secure.js");
+        const { runSecure } = await import("../secure/run-secure.ts");
         return await runSecure(addresses, options, io);
       }),
     );

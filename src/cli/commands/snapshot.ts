@@ -1,15 +1,15 @@
-import { BACK_UP_TIMEOUT_MS } from "@d-engine/client/internal";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { directoryOption } from "../directory-option.js";
-import { EXIT } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import type { InspectCommandOptions } from "../inspect-backup.js";
-import { addMemberOptions, givenNodeId } from "../member-options.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
-import { parseLimit } from "../restore-limit.js";
-import type { RestoreCommandOptions, SaveCommandOptions } from "../run-snapshot.js";
-import type { StoredBackupOptions } from "../stored-backups.js";
+import { BACK_UP_TIMEOUT_MS } from "../../client/api/admin/admin-calls.ts";
+import type { CliIo } from "../cli-io.ts";
+import { directoryOption } from "../directory-option.ts";
+import { EXIT } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import type { InspectCommandOptions } from "../inspect-backup.ts";
+import { addMemberOptions, givenNodeId } from "../member-options.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.ts";
+import { parseLimit } from "../restore-limit.ts";
+import type { RestoreCommandOptions, SaveCommandOptions } from "../run-snapshot.ts";
+import type { StoredBackupOptions } from "../stored-backups.ts";
 
 const EXAMPLES = `
 Examples:
@@ -47,7 +47,7 @@ export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish):
     .argument("[location]", "directory or s3://bucket/prefix (default: the setting backup.to)");
   addStoredOptions(list).action((location: string | undefined, options: StoredBackupOptions) =>
     finish("reads", options, async () => {
-      const { listBackups } = await import("../list-backups.js");
+      const { listBackups } = await import("../list-backups.ts");
       return await listBackups(location, options, io);
     }),
   );
@@ -57,7 +57,7 @@ export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish):
     .argument("[location]", "directory or s3://bucket/prefix (default: the setting backup.to)");
   addStoredOptions(choose).action((location: string | undefined, options: StoredBackupOptions) =>
     finish("reads", options, async () => {
-      const { chooseLine } = await import("../choose-line.js");
+      const { chooseLine } = await import("../choose-line.ts");
       return await chooseLine(location, options, io);
     }),
   );
@@ -68,7 +68,7 @@ export function addSnapshotCommand(program: Command, io: CliIo, finish: Finish):
   addLimitOptions(addStoredOptions(inspect), io).action(
     (file: string, options: InspectCommandOptions) =>
       finish("reads", options, async () => {
-        const { inspectBackup } = await import("../inspect-backup.js");
+        const { inspectBackup } = await import("../inspect-backup.ts");
         return await inspectBackup(file, options, io);
       }),
   );
@@ -96,7 +96,7 @@ function addSave(snapshot: Command, io: CliIo, finish: Finish): void {
     );
   addRemoteOptions(save).action((file: string, options: SaveCommandOptions) =>
     finish("reads", options, async () => {
-      const { saveBackup } = await import("../run-snapshot.js");
+      const { saveBackup } = await import("../run-snapshot.ts");
       return await saveBackup(file, options, io);
     }),
   );
@@ -142,7 +142,7 @@ function addRestore(snapshot: Command, io: CliIo, finish: Finish): void {
     (file: string, options: RestoreCommandOptions, command: Command) =>
       finish("reads", options, async () => {
         const nodeId = givenNodeId(command, options);
-        const { restore } = await import("../run-snapshot.js");
+        const { restore } = await import("../run-snapshot.ts");
         return await restore(file, { ...options, nodeId }, io);
       }),
   );

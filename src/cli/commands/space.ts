@@ -1,10 +1,10 @@
-import type { SpaceReport } from "@d-engine/client";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { readCount } from "../numbers.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
+import type { SpaceReport } from "../../client/api/admin/space-types.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { readCount } from "../numbers.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.ts";
 import {
   adviceLines,
   contentLines,
@@ -13,7 +13,7 @@ import {
   labeled,
   shownBytes,
   totalLines,
-} from "../space/space-output.js";
+} from "../space/space-output.ts";
 
 interface SpaceCommandOptions extends RemoteOptions {
   readonly limit: number;

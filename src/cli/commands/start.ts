@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import type { RunNodeOptions } from "../run-node.js";
-import { addSettingFlags } from "../setting-flags.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import type { RunNodeOptions } from "../run-node.ts";
+import { addSettingFlags } from "../setting-flags.ts";
 
 const EXAMPLES = `
 Examples:
@@ -36,7 +36,7 @@ export function addStartCommand(program: Command, io: CliIo, finish: Finish): vo
     .action((options: RunNodeOptions) =>
       finish("serves", options, async () => {
         // Import lazily so that other commands do not pay for loading the node.
-        const { runNode } = await import("../run-node.js");
+        const { runNode } = await import("../run-node.ts");
         return await runNode(options, io);
       }),
     );

@@ -1,21 +1,21 @@
-import { type ProbeResult, probeEndpoints } from "@d-engine/client";
-import type { ClusterView } from "@d-engine/client/internal";
-import { recordedDamage } from "@d-engine/server/internal";
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { readCredentials } from "../credential-options.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { readDurationMs } from "../numbers.js";
-import { addRemoteOptions, ENDPOINT_HINT } from "../remote-options.js";
-import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.js";
-import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.js";
-import { DirectoryHost } from "../status/directory-host.js";
-import { problemStatus } from "../status/problem-status.js";
-import { spaceStatus } from "../status/space-status.js";
-import { type WatchStatusOptions, watchStatus } from "../status/watch-status.js";
-import { readTls } from "../tls-options.js";
-import { openStoreDirectory } from "../with-directory.js";
+import type { ClusterView } from "../../client/api/client-types.ts";
+import { type ProbeResult, probeEndpoints } from "../../client/remote/probe.ts";
+import { recordedDamage } from "../../member/server/observability/damage-reporter.ts";
+import type { CliIo } from "../cli-io.ts";
+import { readCredentials } from "../credential-options.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { readDurationMs } from "../numbers.ts";
+import { addRemoteOptions, ENDPOINT_HINT } from "../remote-options.ts";
+import { backupLines, jsonBackups, leaderReport } from "../status/backup-status.ts";
+import { clusterWarnings, jsonWarnings, nodeReports } from "../status/cluster-warnings.ts";
+import { DirectoryHost } from "../status/directory-host.ts";
+import { problemStatus } from "../status/problem-status.ts";
+import { spaceStatus } from "../status/space-status.ts";
+import { type WatchStatusOptions, watchStatus } from "../status/watch-status.ts";
+import { readTls } from "../tls-options.ts";
+import { openStoreDirectory } from "../with-directory.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { addRemoteOptions } from "../remote-options.js";
-import { runTxn, type TxnCommandOptions } from "../run-txn.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { addRemoteOptions } from "../remote-options.ts";
+import { runTxn, type TxnCommandOptions } from "../run-txn.ts";
 
 const EXAMPLES = `
 Examples:

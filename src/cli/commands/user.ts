@@ -1,15 +1,15 @@
-import type { AuthUser } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import type { Command } from "commander";
-import { askSecret, canAsk } from "../ask-secret.js";
-import type { CliIo } from "../cli-io.js";
-import { readSecret, secretOf } from "../credential-options.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.js";
-import { authChanges } from "../run-auth.js";
-import { addUser, type NewUser } from "../users/add-user.js";
-import { addNamedTargets, collect, namedTargets } from "../users/named-targets.js";
+import { EngineError } from "../../base/errors.ts";
+import type { AuthUser } from "../../client/api/admin/auth-admin.ts";
+import { askSecret, canAsk } from "../ask-secret.ts";
+import type { CliIo } from "../cli-io.ts";
+import { readSecret, secretOf } from "../credential-options.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addRemoteOptions, type RemoteOptions, withAuth } from "../remote-options.ts";
+import { authChanges } from "../run-auth.ts";
+import { addUser, type NewUser } from "../users/add-user.ts";
+import { addNamedTargets, collect, namedTargets } from "../users/named-targets.ts";
 
 const EXAMPLES = `
 Examples:

@@ -1,9 +1,9 @@
-import type { ClusterAdmin, VerifiedMember } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import type { CliIo } from "../cli-io.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { withOtherClusters } from "./verify.js";
+import { EngineError } from "../../base/errors.ts";
+import type { ClusterAdmin, VerifiedMember } from "../../client/index.ts";
+import type { CliIo } from "../cli-io.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { withOtherClusters } from "./verify.ts";
 
 it("verify keeps its result and warns if it cannot look up cluster ids", async () => {
   const members = [{ id: 3, missing: "unreachable" }] as unknown as VerifiedMember[];

@@ -1,11 +1,12 @@
-import { type ClusterAdmin, isEngineError, type VerifiedMember } from "@d-engine/client";
 import type { Command } from "commander";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { Finish } from "../finish.js";
-import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.js";
-import { nodeReports } from "../status/cluster-warnings.js";
-import { readTls } from "../tls-options.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { ClusterAdmin, VerifiedMember } from "../../client/api/admin/cluster-admin.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { Finish } from "../finish.ts";
+import { addRemoteOptions, type RemoteOptions, withAdmin } from "../remote-options.ts";
+import { nodeReports } from "../status/cluster-warnings.ts";
+import { readTls } from "../tls-options.ts";
 
 const EXAMPLES = `
 Every member hashes its data as of the same log entry, while reads and writes continue. The exit

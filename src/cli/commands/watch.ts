@@ -1,10 +1,10 @@
 import { type Command, Option } from "commander";
-import type { CliIo } from "../cli-io.js";
-import type { Finish } from "../finish.js";
-import { addKeyOptions } from "../key-options.js";
-import { readCount, readRevision } from "../numbers.js";
-import { addRemoteOptions } from "../remote-options.js";
-import { runWatch, type WatchCommandOptions } from "../run-watch.js";
+import type { CliIo } from "../cli-io.ts";
+import type { Finish } from "../finish.ts";
+import { addKeyOptions } from "../key-options.ts";
+import { readCount, readRevision } from "../numbers.ts";
+import { addRemoteOptions } from "../remote-options.ts";
+import { runWatch, type WatchCommandOptions } from "../run-watch.ts";
 
 const EXAMPLES = `
 Examples:

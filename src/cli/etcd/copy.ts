@@ -1,9 +1,8 @@
 import { createHash } from "node:crypto";
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from "node:fs";
-import { withTemporaryFile } from "@d-engine/backup/internal";
-import { systemClock } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { shellWord } from "@d-engine/core/internal";
+import { EngineError } from "../../base/errors.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
 import {
   type Copy,
   type EtcdClient,
@@ -13,18 +12,17 @@ import {
   RevisionFeed,
   readEtcdState,
   snapshotPieces,
-} from "@d-engine/etcd";
-import { filesSync } from "@d-engine/platform/internal";
-import { isSocket } from "@d-engine/rpc";
-import {
-  ENGINE_DEFAULTS,
-  importDirectory,
-  isClusterPattern,
-  ownNodeId,
-  parseInitialCluster,
-  type RestoredDirectory,
-} from "@d-engine/server";
-import type { CliIo } from "../cli-io.js";
+} from "../../etcd/index.ts";
+import { withTemporaryFile } from "../../member/backup/targets/new-file.ts";
+import { importDirectory } from "../../member/server/backups/import-directory.ts";
+import type { RestoredDirectory } from "../../member/server/backups/restore-directory.ts";
+import { isClusterPattern } from "../../member/server/bootstrap/cluster-pattern.ts";
+import { parseInitialCluster } from "../../member/server/bootstrap/initial-cluster.ts";
+import { ownNodeId } from "../../member/server/bootstrap/own-member.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { filesSync } from "../../platform/threads/files-sync.ts";
+import { isSocket } from "../../wire/rpc/endpoints.ts";
+import type { CliIo } from "../cli-io.ts";
 
 /** Options for the data directory that an import creates. */
 export interface CopyOptions {

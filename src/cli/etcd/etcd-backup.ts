@@ -1,10 +1,12 @@
-import { isEngineError } from "@d-engine/core";
-import type { EtcdState } from "@d-engine/etcd";
-import { ENGINE_DEFAULTS, ownNodeId } from "@d-engine/server";
-import { isUsableBcrypt, restoreForeignState } from "@d-engine/server/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { type CopyOptions, readEtcdFile, startCommand } from "./copy.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { EtcdState } from "../../etcd/index.ts";
+import { isUsableBcrypt } from "../../member/server/auth/bcrypt.ts";
+import { restoreForeignState } from "../../member/server/backups/restore-foreign-state.ts";
+import { ownNodeId } from "../../member/server/bootstrap/own-member.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { type CopyOptions, readEtcdFile, startCommand } from "./copy.ts";
 
 /** Restores a file from `etcdctl snapshot save`, with its users and passwords. */
 export async function restoreEtcdBackup(

@@ -1,14 +1,11 @@
 import { stat } from "node:fs/promises";
-import {
-  loadForExport,
-  temporaryDirectoryName,
-  withScratchPages,
-  writeNewFile,
-} from "@d-engine/backup/internal";
-import { etcdSnapshotPieces } from "@d-engine/etcd";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { type RemoteOptions, withAdmin } from "../remote-options.js";
+import { etcdSnapshotPieces } from "../../etcd/index.ts";
+import { withScratchPages } from "../../member/backup/format/load-backup.ts";
+import { loadForExport } from "../../member/backup/format/load-for-export.ts";
+import { temporaryDirectoryName, writeNewFile } from "../../member/backup/targets/new-file.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { type RemoteOptions, withAdmin } from "../remote-options.ts";
 
 /** Takes a backup of the cluster and converts it to an etcd snapshot. */
 export async function exportToEtcd(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { capture } from "../../../test/captured-io.js";
-import { FollowReport } from "./follow-report.js";
+import { capture } from "../../../test/host/captured-io.ts";
+import { FollowReport } from "./follow-report.ts";
 
 function arrange(isJson = false) {
   const { io, result } = capture();

@@ -1,6 +1,6 @@
-import type { Progress, Switched } from "@d-engine/etcd";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
+import type { Progress, Switched } from "../../etcd/index.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
 
 /** Minimum duration of a lag that is worth reporting, and minimum interval between reports. */
 const behindMs = 5_000;

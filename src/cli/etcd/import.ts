@@ -1,17 +1,21 @@
 import { existsSync, readdirSync } from "node:fs";
-import { type ClientSession, connect, type RemoteClient } from "@d-engine/client";
-import { systemClock } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { type Copy, EtcdClient, Follower, type Progress } from "@d-engine/etcd";
-import { ENGINE_DEFAULTS, ownNodeId, parseInitialCluster } from "@d-engine/server";
-import type { CliIo } from "../cli-io.js";
-import { readCredentials } from "../credential-options.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { onStopSignal } from "../stop-signals.js";
-import { readTls, type TlsCommandOptions } from "../tls-options.js";
-import { type CopyOptions, copyFile, copyRunning } from "./copy.js";
-import { FollowReport } from "./follow-report.js";
-import { opener, type SourceOptions, sourceOf } from "./source.js";
+import { EngineError } from "../../base/errors.ts";
+import type { ClientSession } from "../../client/api/sessions/client-session.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import { connect } from "../../client/remote/connect.ts";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import { type Copy, EtcdClient, Follower, type Progress } from "../../etcd/index.ts";
+import { parseInitialCluster } from "../../member/server/bootstrap/initial-cluster.ts";
+import { ownNodeId } from "../../member/server/bootstrap/own-member.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import type { CliIo } from "../cli-io.ts";
+import { readCredentials } from "../credential-options.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { onStopSignal } from "../stop-signals.ts";
+import { readTls, type TlsCommandOptions } from "../tls-options.ts";
+import { type CopyOptions, copyFile, copyRunning } from "./copy.ts";
+import { FollowReport } from "./follow-report.ts";
+import { opener, type SourceOptions, sourceOf } from "./source.ts";
 
 export interface ImportOptions extends SourceOptions, Omit<CopyOptions, "dataDir"> {
   readonly dataDir?: string;

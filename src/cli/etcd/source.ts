@@ -1,11 +1,12 @@
 import { existsSync } from "node:fs";
-import { nodeChannel } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { EtcdClientSetup } from "@d-engine/etcd";
-import { type NodeChannel, parseEndpoints } from "@d-engine/rpc";
-import { tlsSourceOf } from "@d-engine/rpc/http2";
-import { askSecret, canAsk } from "../ask-secret.js";
-import { readTls } from "../tls-options.js";
+import { EngineError } from "../../base/errors.ts";
+import { nodeChannel } from "../../client/connections/default-ports.ts";
+import type { EtcdClientSetup } from "../../etcd/index.ts";
+import type { NodeChannel } from "../../wire/rpc/call-types.ts";
+import { tlsSourceOf } from "../../wire/rpc/client/client-tls.ts";
+import { parseEndpoints } from "../../wire/rpc/endpoints.ts";
+import { askSecret, canAsk } from "../ask-secret.ts";
+import { readTls } from "../tls-options.ts";
 
 /** Options for connecting to etcd, named as in etcdctl. */
 export interface SourceOptions {

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { errnoOf } from "@d-engine/core";
+import { errnoOf } from "../../base/errno.ts";
 
 export interface TreeRoot {
   readonly pid: number;

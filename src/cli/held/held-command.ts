@@ -1,12 +1,13 @@
-import { systemClock } from "@d-engine/client/internal";
-import type { Held } from "@d-engine/coordination";
-import { sleep, type Timer } from "@d-engine/core";
-import { thisPlatform } from "@d-engine/platform";
-import type { CliIo } from "../cli-io.js";
-import type { ForwardedSignal, SignalTarget, StopSignal } from "./passed-signals.js";
-import type { CommandEnd, ProcessGroup } from "./process-group.js";
-import { UnixProcessGroup } from "./unix-process-group.js";
-import { WindowsProcessTree } from "./windows-process-tree.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import type { Held } from "../../coordination/lock/held.ts";
+import { thisPlatform } from "../../platform/this-platform.ts";
+import type { CliIo } from "../cli-io.ts";
+import type { ForwardedSignal, SignalTarget, StopSignal } from "./passed-signals.ts";
+import type { CommandEnd, ProcessGroup } from "./process-group.ts";
+import { UnixProcessGroup } from "./unix-process-group.ts";
+import { WindowsProcessTree } from "./windows-process-tree.ts";
 
 export interface HeldCommandLimits {
   /** Delay between a stop request and SIGKILL. The default depends on the reason for stopping. */

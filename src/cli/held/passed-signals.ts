@@ -1,5 +1,5 @@
-import { thisPlatform } from "@d-engine/platform";
-import { samePressMs } from "../stop-signals.js";
+import { thisPlatform } from "../../platform/this-platform.ts";
+import { samePressMs } from "../stop-signals.ts";
 
 /** Signals that ask the command to stop. Listening for one that a system lacks does nothing. */
 const STOPPING = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGBREAK"] as const;

@@ -1,5 +1,5 @@
 import type { ChildProcess } from "node:child_process";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 
 /** A command's exit code, or the signal that killed it. */
 export interface CommandEnd {

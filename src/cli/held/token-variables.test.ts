@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { accessToken, heldEnvironment } from "./token-variables.js";
+import { accessToken, heldEnvironment } from "./token-variables.ts";
 
 const held = { name: "nightly", token: 7 };
 

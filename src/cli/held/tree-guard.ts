@@ -1,5 +1,5 @@
 import { text } from "node:stream/consumers";
-import { endProcessTree } from "./end-process-tree.js";
+import { endProcessTree } from "./end-process-tree.ts";
 
 /*
  * When `d-engine lock` is killed, Windows ends its command but not that command's descendants. This

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
-import { thisPlatform } from "@d-engine/platform";
-import { type CommandEnd, endOf, type GroupOptions, type ProcessGroup } from "./process-group.js";
+import { thisPlatform } from "../../platform/this-platform.ts";
+import { type CommandEnd, endOf, type GroupOptions, type ProcessGroup } from "./process-group.ts";
 
 /**
  * A command and its descendants. They run in their own process group, so that each receives a

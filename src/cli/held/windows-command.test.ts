@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { descendantsOf } from "./end-process-tree.js";
-import { batchLine } from "./windows-command.js";
+import { descendantsOf } from "./end-process-tree.ts";
+import { batchLine } from "./windows-command.ts";
 
 describe("the command line of a batch file", () => {
   it.each([

@@ -1,8 +1,9 @@
 /// <reference path="./cross-spawn.d.ts" />
-import { EngineError } from "@d-engine/core";
+
 import * as quoting from "cross-spawn/lib/util/escape.js";
 import resolveCommand from "cross-spawn/lib/util/resolveCommand.js";
-import { cannotRun } from "./process-group.js";
+import { EngineError } from "../../base/errors.ts";
+import { cannotRun } from "./process-group.ts";
 
 /** The arguments of `spawn` for a command. */
 export interface WindowsCommand {

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createRequire } from "node:module";
-import { endProcessTree } from "./end-process-tree.js";
-import { type CommandEnd, endOf, type GroupOptions, type ProcessGroup } from "./process-group.js";
-import { windowsCommand } from "./windows-command.js";
+import { endProcessTree } from "./end-process-tree.ts";
+import { type CommandEnd, endOf, type GroupOptions, type ProcessGroup } from "./process-group.ts";
+import { windowsCommand } from "./windows-command.ts";
 
 /**
  * A command and its descendants on Windows. They share our console, so they get Ctrl-C and

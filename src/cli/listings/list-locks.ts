@@ -1,10 +1,14 @@
-import { type LockEntry, type LockInfo, listLocks as readLocks } from "@d-engine/coordination";
-import type { CliIo } from "../cli-io.js";
-import type { ExitCode } from "../exit-codes.js";
-import { jsonBytes, textOf } from "../printable.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { PROCESS_TITLES, printListing, processCells } from "./print-listing.js";
-import { table, timeCell } from "./table.js";
+import {
+  type LockEntry,
+  type LockInfo,
+  listLocks as readLocks,
+} from "../../coordination/lock/list-locks.ts";
+import type { CliIo } from "../cli-io.ts";
+import type { ExitCode } from "../exit-codes.ts";
+import { jsonBytes, textOf } from "../printable.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { PROCESS_TITLES, printListing, processCells } from "./print-listing.ts";
+import { table, timeCell } from "./table.ts";
 
 const TITLES = [
   ...["KIND", "NAME", "STATE", ...PROCESS_TITLES],

@@ -1,10 +1,12 @@
-import { clientStore, readScheduleList, type ScheduleEntry } from "@d-engine/console/internal";
-import type { CliIo } from "../cli-io.js";
-import type { ExitCode } from "../exit-codes.js";
-import { hintAtStoredSchedules } from "../queues/stored-schedules-hint.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { PROCESS_TITLES, printListing, processCells } from "./print-listing.js";
-import { table, timeCell } from "./table.js";
+import type { ScheduleEntry } from "../../console/api-types.ts";
+import { clientStore } from "../../console/store/client-store.ts";
+import { readScheduleList } from "../../console/store/read-schedule-list.ts";
+import type { CliIo } from "../cli-io.ts";
+import type { ExitCode } from "../exit-codes.ts";
+import { hintAtStoredSchedules } from "../queues/stored-schedules-hint.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { PROCESS_TITLES, printListing, processCells } from "./print-listing.ts";
+import { table, timeCell } from "./table.ts";
 
 const TITLES = [
   "NAME",

@@ -1,10 +1,11 @@
-import type { RemoteClient } from "@d-engine/client";
-import { type ProcessEntry, type ProcessesAnswer, readProcesses } from "@d-engine/console/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { type RemoteOptions, withClient } from "../remote-options.js";
-import { openStoreDirectory } from "../with-directory.js";
-import { table, timeCell } from "./table.js";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import type { ProcessEntry, ProcessesAnswer } from "../../console/api-types.ts";
+import { readProcesses } from "../../console/store/read-processes.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { type RemoteOptions, withClient } from "../remote-options.ts";
+import { openStoreDirectory } from "../with-directory.ts";
+import { table, timeCell } from "./table.ts";
 
 export interface Listing {
   readonly json: object;

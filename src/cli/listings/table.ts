@@ -1,4 +1,4 @@
-import { visibleLine } from "../printable.js";
+import { visibleLine } from "../printable.ts";
 
 /** One long name does not widen its column beyond this. */
 const paddingMax = 48;

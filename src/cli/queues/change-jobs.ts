@@ -1,16 +1,16 @@
-import { signalValue } from "@d-engine/console/internal";
-import { EngineError } from "@d-engine/core";
-import { queue, type RunAllNowOptions } from "@d-engine/jobs";
-import type { InspectedState } from "@d-engine/jobs/internal";
-import { cancelAllIn } from "@d-engine/jobs/internal";
-import { canAsk } from "../ask-secret.js";
-import type { CliIo } from "../cli-io.js";
-import { confirm } from "../confirm.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { visibleLine } from "../printable.js";
-import { type RemoteOptions, withClient } from "../remote-options.js";
-import { type OpenedQueue, type QueueOptions, withQueue } from "./find-queue.js";
-import { notFound, queueNotFound } from "./job-output.js";
+import { EngineError } from "../../base/errors.ts";
+import { signalValue } from "../../console/api/queue-calls.ts";
+import type { RunAllNowOptions } from "../../jobs/api/failure-types.ts";
+import { queue } from "../../jobs/api/queue.ts";
+import { cancelAllIn, type InspectedState } from "../../jobs/inspect/queue-inspector.ts";
+import { canAsk } from "../ask-secret.ts";
+import type { CliIo } from "../cli-io.ts";
+import { confirm } from "../confirm.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { visibleLine } from "../printable.ts";
+import { type RemoteOptions, withClient } from "../remote-options.ts";
+import { type OpenedQueue, type QueueOptions, withQueue } from "./find-queue.ts";
+import { notFound, queueNotFound } from "./job-output.ts";
 
 export interface RepairOptions extends QueueOptions, RunAllNowOptions {
   readonly yes?: boolean;

@@ -1,9 +1,10 @@
-import type { EngineClient } from "@d-engine/client";
-import { inspectorOf, type QueueRef } from "@d-engine/console/internal";
-import { recipePrefix } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import type { FullInspector } from "@d-engine/jobs/internal";
-import { type RemoteOptions, withClient } from "../remote-options.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { QueueRef } from "../../console/queue-types.ts";
+import { inspectorOf } from "../../console/queues/queue-catalog.ts";
+import { recipePrefix } from "../../coordination/recipe-keys.ts";
+import type { FullInspector } from "../../jobs/inspect/queue-inspector.ts";
+import { type RemoteOptions, withClient } from "../remote-options.ts";
 
 export interface QueueOptions extends RemoteOptions {
   readonly bullmq?: boolean;

@@ -1,6 +1,8 @@
-import type { AttemptInfo, JobError, JobUndo, StepInfo } from "@d-engine/jobs";
-import { counted, type InspectedDetails, startedAttempts } from "@d-engine/jobs/internal";
-import { table, timeCell } from "../listings/table.js";
+import type { AttemptInfo, StepInfo } from "../../jobs/api/inspection-types.ts";
+import type { JobError, JobUndo } from "../../jobs/api/job-types.ts";
+import { type InspectedDetails, startedAttempts } from "../../jobs/inspect/queue-inspector.ts";
+import { counted } from "../../jobs/inspect/reasons.ts";
+import { table, timeCell } from "../listings/table.ts";
 import {
   durationCell,
   errorText,
@@ -10,7 +12,7 @@ import {
   runningStepText,
   shortened,
   workerText,
-} from "./job-output.js";
+} from "./job-output.ts";
 
 /** Formats a whole job. Data, progress and result stay valid JSON. */
 export function jobLines(job: InspectedDetails): string[] {

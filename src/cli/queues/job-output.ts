@@ -1,10 +1,10 @@
-import type { JobError, JobReason, JobWorker } from "@d-engine/jobs";
-import { type InspectedJob, startedAttempts } from "@d-engine/jobs/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { PROCESS_TITLES, processCells } from "../listings/print-listing.js";
-import { table, timeCell } from "../listings/table.js";
-import { visibleLine } from "../printable.js";
+import type { JobError, JobReason, JobWorker } from "../../jobs/api/job-types.ts";
+import { type InspectedJob, startedAttempts } from "../../jobs/inspect/queue-inspector.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { PROCESS_TITLES, processCells } from "../listings/print-listing.ts";
+import { table, timeCell } from "../listings/table.ts";
+import { visibleLine } from "../printable.ts";
 
 /** Maximum length of a job's data or error in a table. */
 const cellChars = 60;

@@ -1,8 +1,10 @@
-import { type AnyQueueStatus, QUEUE_STATES } from "@d-engine/console/internal";
-import type { JobReason, QueueMinute } from "@d-engine/jobs";
-import { counted, rateText } from "@d-engine/jobs/internal";
-import { table, timeCell } from "../listings/table.js";
-import { durationCell, fieldLines, jsonReason, jsonTime, workerText } from "./job-output.js";
+import type { AnyQueueStatus } from "../../console/queue-types.ts";
+import { QUEUE_STATES } from "../../console/queues/queue-catalog.ts";
+import type { QueueMinute } from "../../jobs/api/inspection-types.ts";
+import type { JobReason } from "../../jobs/api/job-types.ts";
+import { counted, rateText } from "../../jobs/inspect/reasons.ts";
+import { table, timeCell } from "../listings/table.ts";
+import { durationCell, fieldLines, jsonReason, jsonTime, workerText } from "./job-output.ts";
 
 const workersShown = 10;
 

@@ -1,6 +1,6 @@
-import type { JobSchedule } from "@d-engine/jobs";
-import { timeCell } from "../listings/table.js";
-import { durationCell, fieldLines, jsonTime, shortened } from "./job-output.js";
+import type { JobSchedule } from "../../jobs/api/schedule-types.ts";
+import { timeCell } from "../listings/table.ts";
+import { durationCell, fieldLines, jsonTime, shortened } from "./job-output.ts";
 
 export const SCHEDULE_TITLES = [
   "ID",

@@ -1,10 +1,10 @@
-import { shellWord } from "@d-engine/core/internal";
-import { counted } from "@d-engine/jobs/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { withQueue } from "./find-queue.js";
-import { jobTable, jsonJob, print, queueNotFound } from "./job-output.js";
-import type { ShowQueueOptions } from "./show-queues.js";
+import { shellWord } from "../../base/shell-word.ts";
+import { counted } from "../../jobs/inspect/reasons.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { withQueue } from "./find-queue.ts";
+import { jobTable, jsonJob, print, queueNotFound } from "./job-output.ts";
+import type { ShowQueueOptions } from "./show-queues.ts";
 
 export function searchQueue(
   name: string,

@@ -1,10 +1,10 @@
-import type { FailureGroup } from "@d-engine/jobs";
-import { counted } from "@d-engine/jobs/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { table, timeCell } from "../listings/table.js";
-import { type QueueOptions, withQueue } from "./find-queue.js";
-import { jsonTime, print, queueNotFound } from "./job-output.js";
+import type { FailureGroup } from "../../jobs/api/failure-types.ts";
+import { counted } from "../../jobs/inspect/reasons.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { table, timeCell } from "../listings/table.ts";
+import { type QueueOptions, withQueue } from "./find-queue.ts";
+import { jsonTime, print, queueNotFound } from "./job-output.ts";
 
 export interface ShowFailuresOptions extends QueueOptions {
   readonly limit: number;

@@ -1,14 +1,15 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import { type OutputEvent, queue } from "@d-engine/jobs";
-import { outputText } from "@d-engine/jobs/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { timeCell } from "../listings/table.js";
-import { visibleLine } from "../printable.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { untilStopped } from "../until-stopped.js";
-import { withQueue } from "./find-queue.js";
-import { jsonTime, notFound, print } from "./job-output.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { OutputEvent } from "../../jobs/api/output-types.ts";
+import { queue } from "../../jobs/api/queue.ts";
+import { outputText } from "../../jobs/worker/output/output-values.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { timeCell } from "../listings/table.ts";
+import { visibleLine } from "../printable.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { untilStopped } from "../until-stopped.ts";
+import { withQueue } from "./find-queue.ts";
+import { jsonTime, notFound, print } from "./job-output.ts";
 
 export interface ShowOutputOptions extends RemoteOptions {
   readonly follow: boolean;

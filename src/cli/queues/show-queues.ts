@@ -1,18 +1,22 @@
+import { shellWord } from "../../base/shell-word.ts";
 import {
   misspellingHint,
   QUEUE_STATES,
   readQueueList,
   readQueueStatus,
-} from "@d-engine/console/internal";
-import { shellWord } from "@d-engine/core/internal";
-import type { InspectedJob, InspectedState, QueueInspector } from "@d-engine/jobs/internal";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { type RemoteOptions, withClient } from "../remote-options.js";
-import { type QueueOptions, withQueue } from "./find-queue.js";
-import { jobLines, jsonDetails } from "./job-details.js";
-import { jobTable, jsonJob, notFound, print, queueNotFound } from "./job-output.js";
-import { historyTable, jsonMinute, jsonQueue, queueLines, queueTable } from "./queue-output.js";
+} from "../../console/queues/queue-catalog.ts";
+import type {
+  InspectedJob,
+  InspectedState,
+  QueueInspector,
+} from "../../jobs/inspect/queue-inspector.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { type RemoteOptions, withClient } from "../remote-options.ts";
+import { type QueueOptions, withQueue } from "./find-queue.ts";
+import { jobLines, jsonDetails } from "./job-details.ts";
+import { jobTable, jsonJob, notFound, print, queueNotFound } from "./job-output.ts";
+import { historyTable, jsonMinute, jsonQueue, queueLines, queueTable } from "./queue-output.ts";
 
 export interface ShowQueueOptions extends QueueOptions {
   readonly state?: InspectedState;

@@ -1,10 +1,10 @@
-import type { EngineClient } from "@d-engine/client";
-import { readSchedulingQueues } from "@d-engine/console/internal";
-import { shellWord } from "@d-engine/core/internal";
-import type { CliIo } from "../cli-io.js";
-import { visibleLine } from "../printable.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { commandFor } from "../space/space-output.js";
+import { shellWord } from "../../base/shell-word.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { readSchedulingQueues } from "../../console/queues/queue-catalog.ts";
+import type { CliIo } from "../cli-io.ts";
+import { visibleLine } from "../printable.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { commandFor } from "../space/space-output.ts";
 
 /** Points to `queue schedules` if a queue has any, after `schedules` has found nothing called `name`. */
 export async function hintAtStoredSchedules(

@@ -1,15 +1,15 @@
-import { EngineError } from "@d-engine/core";
-import { shellWord } from "@d-engine/core/internal";
-import { type Queue, queue } from "@d-engine/jobs";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { table } from "../listings/table.js";
-import { printJsonPages } from "../print-pages.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { commandFor } from "../space/space-output.js";
-import { withQueue } from "./find-queue.js";
-import { notFound, print, queueNotFound } from "./job-output.js";
-import { jsonSchedule, SCHEDULE_TITLES, scheduleLines, scheduleRow } from "./schedule-output.js";
+import { EngineError } from "../../base/errors.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import { type Queue, queue } from "../../jobs/api/queue.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { table } from "../listings/table.ts";
+import { printJsonPages } from "../print-pages.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { commandFor } from "../space/space-output.ts";
+import { withQueue } from "./find-queue.ts";
+import { notFound, print, queueNotFound } from "./job-output.ts";
+import { jsonSchedule, SCHEDULE_TITLES, scheduleLines, scheduleRow } from "./schedule-output.ts";
 
 export interface SchedulesOptions extends RemoteOptions {
   readonly limit: number;

@@ -1,11 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { CERTIFICATE_FILE, KEY_FILE, readUserFile } from "@d-engine/platform/internal";
-import { type Certified, issueCertificate } from "../certificates/issue-certificate.js";
-import { readSecret } from "../credential-options.js";
-import { writePrivateFile } from "../private-file.js";
+import { EngineError } from "../../base/errors.ts";
+import { CERTIFICATE_FILE, KEY_FILE } from "../../platform/user-files/pem-formats.ts";
+import { readUserFile } from "../../platform/user-files/user-file.ts";
+import { type Certified, issueCertificate } from "../certificates/issue-certificate.ts";
+import { readSecret } from "../credential-options.ts";
+import { writePrivateFile } from "../private-file.ts";
 
 /** The certificate authority and the secret, which all machines of a cluster depend on. */
 export interface Authority extends Certified {

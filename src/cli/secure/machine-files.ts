@@ -1,9 +1,9 @@
 import { isIP } from "node:net";
 import { join } from "node:path";
-import { tomlLine } from "../../config/toml-text.js";
-import { type CertificateRequest, issueCertificate } from "../certificates/issue-certificate.js";
-import { writePrivateFile } from "../private-file.js";
-import type { Authority } from "./authority.js";
+import { tomlLine } from "../../host/config/toml-text.ts";
+import { type CertificateRequest, issueCertificate } from "../certificates/issue-certificate.ts";
+import { writePrivateFile } from "../private-file.ts";
+import type { Authority } from "./authority.ts";
 
 export const CERTIFICATE_YEARS = 5;
 

@@ -1,18 +1,19 @@
 import { join } from "node:path";
-import type { AuthAdmin, MemberInfo } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import { parseEndpoints } from "@d-engine/rpc";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import { writePrivateFile } from "../private-file.js";
-import { withAdmin, withAuth } from "../remote-options.js";
-import { createAuthority, readAuthority } from "./authority.js";
+import { EngineError } from "../../base/errors.ts";
+import type { AuthAdmin } from "../../client/api/admin/auth-admin.ts";
+import type { MemberInfo } from "../../client/api/client-types.ts";
+import { parseEndpoints } from "../../wire/rpc/endpoints.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import { writePrivateFile } from "../private-file.ts";
+import { withAdmin, withAuth } from "../remote-options.ts";
+import { createAuthority, readAuthority } from "./authority.ts";
 import {
   CERTIFICATE_YEARS,
   type Machine,
   writeClientFiles,
   writeNodeFiles,
-} from "./machine-files.js";
+} from "./machine-files.ts";
 
 export interface SecureOptions {
   readonly dataDir: string;

@@ -1,7 +1,12 @@
-import type { DirectorySpace, SpaceContents, SpaceReport, StoreUsage } from "@d-engine/client";
-import { shellWord } from "@d-engine/core/internal";
-import { escaped, jsonBytes, visibleLine } from "../printable.js";
-import type { RemoteOptions } from "../remote-options.js";
+import { shellWord } from "../../base/shell-word.ts";
+import type {
+  DirectorySpace,
+  SpaceContents,
+  SpaceReport,
+  StoreUsage,
+} from "../../client/api/admin/space-types.ts";
+import { escaped, jsonBytes, visibleLine } from "../printable.ts";
+import type { RemoteOptions } from "../remote-options.ts";
 
 const PARTS = [
   ["liveBytes", "live data", "current keys and values"],

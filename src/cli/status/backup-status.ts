@@ -1,4 +1,4 @@
-import type { NodeReport } from "@d-engine/client";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
 
 /** Returns the leader's report, or the latest one if a deposed leader has answered too. */
 export function leaderReport(reports: readonly NodeReport[]): NodeReport | undefined {

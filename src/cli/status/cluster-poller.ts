@@ -1,5 +1,10 @@
-import type { ClusterAdmin, ClusterMembers, MemberInfo, NodeReport } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError } from "../../base/errors.ts";
+import type {
+  ClusterAdmin,
+  ClusterMembers,
+  NodeReport,
+} from "../../client/api/admin/cluster-admin.ts";
+import type { MemberInfo } from "../../client/api/client-types.ts";
 
 /** A node's current status, or how long it has been unreachable. */
 export type PolledNode =

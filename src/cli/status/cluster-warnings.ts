@@ -1,12 +1,10 @@
-import {
-  type ConnectOptions,
-  connectAdmin,
-  isEngineError,
-  type NodeReport,
-} from "@d-engine/client";
-import { RESCUE_ADVICE } from "../rescue-advice.js";
-import { backupWarnings, leaderReport } from "./backup-status.js";
-import { secretWarnings, silenceWarnings } from "./member-warnings.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { ConnectOptions } from "../../client/connections/connect-options.ts";
+import { connectAdmin } from "../../client/remote/admin/remote-admin.ts";
+import { RESCUE_ADVICE } from "../rescue-advice.ts";
+import { backupWarnings, leaderReport } from "./backup-status.ts";
+import { secretWarnings, silenceWarnings } from "./member-warnings.ts";
 
 /** Returns problems that need an operator's attention. */
 export function clusterWarnings(reports: readonly NodeReport[]): readonly string[] {

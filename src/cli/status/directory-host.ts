@@ -1,10 +1,13 @@
-import { EngineError } from "@d-engine/core";
-import { askLockHolder } from "@d-engine/server";
-import { errnoOf, fitsSocket, type GuestDirectory, localPortName } from "@d-engine/server/internal";
-import { explainHost, nameOf } from "../../shared/host-errors.js";
-import { isHostRemote } from "../../shared/reach-host.js";
-import { findSuccessor } from "../../shared/successor.js";
-import { timeCell } from "../listings/table.js";
+import { EngineError } from "../../base/errors.ts";
+import { explainHost, nameOf } from "../../host/shared/host-errors.ts";
+import { isHostRemote } from "../../host/shared/reach-host.ts";
+import { findSuccessor } from "../../host/shared/successor.ts";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { HOST_SOCKET_NAME as localPortName } from "../../store/storage/node/held-lock.ts";
+import { askLockHolder } from "../../store/storage/node/lock-holder.ts";
+import { fitsSocket } from "../../store/storage/node/socket-path.ts";
+import { errnoOf } from "../../store/storage/storage-errors.ts";
+import { timeCell } from "../listings/table.ts";
 
 /** The process that has a directory open, as far as the directory's files show. */
 export interface HostReport {

@@ -1,5 +1,5 @@
-import type { CliIo, TerminalSize } from "../cli-io.js";
-import { terminalSafe } from "../printable.js";
+import type { CliIo, TerminalSize } from "../cli-io.ts";
+import { terminalSafe } from "../printable.ts";
 
 const ESC = "\u001b[";
 /** Switches to the alternate screen and hides the cursor. Leaving restores the old content. */

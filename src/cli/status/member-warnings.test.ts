@@ -1,7 +1,7 @@
-import type { NodeReport } from "@d-engine/client";
-import { nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { clusterWarnings } from "./cluster-warnings.js";
+import { nodeId } from "../../base/ids.ts";
+import type { NodeReport } from "../../client/index.ts";
+import { clusterWarnings } from "./cluster-warnings.ts";
 
 const node = (id: number, more: Partial<NodeReport> = {}) =>
   ({

@@ -1,5 +1,5 @@
-import type { NodeReport } from "@d-engine/client";
-import { noClusterSecretWarning } from "@d-engine/client/internal";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import { noClusterSecretWarning } from "../../client/api/admin/cluster-secret-warning.ts";
 
 /** Three default election timeouts. */
 const silentMsMin = 3_000;

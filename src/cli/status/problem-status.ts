@@ -1,18 +1,17 @@
-import { connectLazily, isEngineError, type NodeReport } from "@d-engine/client";
-import {
-  type Health,
-  type Problem,
-  readHealth,
-  readSettingProblems,
-  storeProblems,
-} from "@d-engine/console/internal";
-import { shellWord } from "@d-engine/core/internal";
-import { visibleLine } from "../printable.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { commandFor, labeled } from "../space/space-output.js";
-import { leaderReport } from "./backup-status.js";
-import type { DirectoryHost } from "./directory-host.js";
-import type { AskedNodes } from "./space-status.js";
+import { isEngineError } from "../../base/errors.ts";
+import { shellWord } from "../../base/shell-word.ts";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import { connectLazily } from "../../client/remote/connect.ts";
+import type { Health, Problem } from "../../console/health/health-types.ts";
+import { storeProblems } from "../../console/health/problems.ts";
+import { readHealth } from "../../console/health/read-health.ts";
+import { readSettingProblems } from "../../console/health/setting-problems.ts";
+import { visibleLine } from "../printable.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { commandFor, labeled } from "../space/space-output.ts";
+import { leaderReport } from "./backup-status.ts";
+import type { DirectoryHost } from "./directory-host.ts";
+import type { AskedNodes } from "./space-status.ts";
 
 /** `status` must respond quickly, even if the leader cannot be reached from here. */
 const timeoutMsMax = 3_000;

@@ -1,14 +1,11 @@
-import {
-  type ConnectOptions,
-  type CredentialOptions,
-  connectAdmin,
-  isEngineError,
-  type NodeReport,
-  type SpaceOptions,
-  type SpaceReport,
-} from "@d-engine/client";
-import { measureFiles } from "@d-engine/server/internal";
-import type { RemoteOptions } from "../remote-options.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { SpaceOptions, SpaceReport } from "../../client/api/admin/space-types.ts";
+import type { ConnectOptions } from "../../client/connections/connect-options.ts";
+import type { CredentialOptions } from "../../client/connections/credentials.ts";
+import { connectAdmin } from "../../client/remote/admin/remote-admin.ts";
+import { measureFiles } from "../../store/storage/node/measure-files.ts";
+import type { RemoteOptions } from "../remote-options.ts";
 import {
   adviceLines,
   commandFor,
@@ -18,7 +15,7 @@ import {
   shownBytes,
   sizeLine,
   totalLines,
-} from "../space/space-output.js";
+} from "../space/space-output.ts";
 
 /** The part of `d-engine status` that tells where the space goes. */
 export interface SpaceStatus {

@@ -1,10 +1,10 @@
-import type { MemberInfo, NodeReport } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { capture } from "../../../test/captured-io.js";
-import { escapingIo } from "../cli-io.js";
-import type { PolledNode } from "./cluster-poller.js";
-import { LiveScreen } from "./live-screen.js";
-import { statusTable } from "./status-table.js";
+import { capture } from "../../../test/host/captured-io.ts";
+import type { MemberInfo, NodeReport } from "../../client/index.ts";
+import { escapingIo } from "../cli-io.ts";
+import type { PolledNode } from "./cluster-poller.ts";
+import { LiveScreen } from "./live-screen.ts";
+import { statusTable } from "./status-table.ts";
 
 function answers(id: number, report: Partial<NodeReport>): PolledNode {
   const address = `10.0.0.${id}:9081`;

@@ -1,6 +1,6 @@
-import type { MemberInfo } from "@d-engine/client";
-import { escaped } from "../printable.js";
-import type { PolledNode } from "./cluster-poller.js";
+import type { MemberInfo } from "../../client/api/client-types.ts";
+import { escaped } from "../printable.ts";
+import type { PolledNode } from "./cluster-poller.ts";
 
 type Answering = Extract<PolledNode, { kind: "answers" }>;
 

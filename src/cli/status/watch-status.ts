@@ -1,16 +1,16 @@
-import { connectAdmin } from "@d-engine/client";
-import { systemClock } from "@d-engine/client/internal";
-import { sleep } from "@d-engine/core";
-import type { CliIo } from "../cli-io.js";
-import { EXIT, type ExitCode } from "../exit-codes.js";
-import type { RemoteOptions } from "../remote-options.js";
-import { readTls } from "../tls-options.js";
-import { untilStopped } from "../until-stopped.js";
-import { ClusterPoller, type PolledNode } from "./cluster-poller.js";
-import { clusterWarnings, jsonWarnings } from "./cluster-warnings.js";
-import type { DirectoryHost } from "./directory-host.js";
-import { LiveScreen } from "./live-screen.js";
-import { statusTable } from "./status-table.js";
+import { sleep } from "../../base/timing/sleep.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import { connectAdmin } from "../../client/remote/admin/remote-admin.ts";
+import type { CliIo } from "../cli-io.ts";
+import { EXIT, type ExitCode } from "../exit-codes.ts";
+import type { RemoteOptions } from "../remote-options.ts";
+import { readTls } from "../tls-options.ts";
+import { untilStopped } from "../until-stopped.ts";
+import { ClusterPoller, type PolledNode } from "./cluster-poller.ts";
+import { clusterWarnings, jsonWarnings } from "./cluster-warnings.ts";
+import type { DirectoryHost } from "./directory-host.ts";
+import { LiveScreen } from "./live-screen.ts";
+import { statusTable } from "./status-table.ts";
 
 /** The minimum poll timeout. Slower nodes show as unreachable and do not delay the refresh. */
 const pollTimeoutMsMin = 1_000;

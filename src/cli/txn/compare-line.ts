@@ -1,6 +1,6 @@
-import type { TxnCondition } from "@d-engine/client";
-import { scriptError } from "./script.js";
-import { wordsOf } from "./words.js";
+import type { TxnCondition } from "../../client/api/kv/txn-steps.ts";
+import { scriptError } from "./script.ts";
+import { wordsOf } from "./words.ts";
 
 const form =
   /^([a-z]+)\s*\(\s*("(?:[^"\\]|\\.)*"|'[^']*'|[^\s"')]+)\s*\)\s*(?:(!=|=|<|>)\s*(.+))?$/;

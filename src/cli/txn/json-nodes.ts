@@ -1,4 +1,4 @@
-import { scriptError } from "./script.js";
+import { scriptError } from "./script.ts";
 
 /** A JSON value with the line on which it starts, for error messages. */
 export type JsonNode = { readonly line: number } & (

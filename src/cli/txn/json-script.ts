@@ -1,6 +1,8 @@
-import type { Bytes, KeySelection, TxnCondition, TxnStep } from "@d-engine/client";
-import { type JsonNode, readJsonNodes } from "./json-nodes.js";
-import { type ScriptPart, scriptError } from "./script.js";
+import type { Bytes } from "../../client/api/client-types.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { TxnCondition, TxnStep } from "../../client/api/kv/txn-steps.ts";
+import { type JsonNode, readJsonNodes } from "./json-nodes.ts";
+import { type ScriptPart, scriptError } from "./script.ts";
 
 type Members = ReadonlyMap<string, JsonNode>;
 

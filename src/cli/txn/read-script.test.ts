@@ -1,6 +1,6 @@
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { readScript } from "./read-script.js";
+import { isEngineError } from "../../base/errors.ts";
+import { readScript } from "./read-script.ts";
 
 describe("the parser for text transaction scripts", () => {
   it("parses comparisons, then-steps and else-steps separated by blank lines", () => {

@@ -1,9 +1,9 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import { strangeCharacter } from "@d-engine/platform/internal";
-import { compareOfLine } from "./compare-line.js";
-import { readJsonScript } from "./json-script.js";
-import { type ScriptPart, scriptError } from "./script.js";
-import { stepOfLine } from "./step-line.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { strangeCharacter } from "../../platform/user-files/user-text.ts";
+import { compareOfLine } from "./compare-line.ts";
+import { readJsonScript } from "./json-script.ts";
+import { type ScriptPart, scriptError } from "./script.ts";
+import { stepOfLine } from "./step-line.ts";
 
 const sections = ["if", "then", "else"] as const;
 

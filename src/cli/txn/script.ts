@@ -1,5 +1,5 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { TxnCondition, TxnStep } from "../../client/api/kv/txn-steps.ts";
 
 /** A condition or step of a transaction, with its line number in the script. */
 export type ScriptPart = { readonly line: number } & (

@@ -1,12 +1,12 @@
-import type { TxnStep } from "@d-engine/client";
-import type { EngineError } from "@d-engine/core";
 import { Command, CommanderError } from "commander";
-import { withDashHint } from "../dash-hint.js";
-import { addKeyOptions, type KeyOptions, selectionOf } from "../key-options.js";
-import { addLifetimeOptions, type LifetimeOptions, lifetimeOf } from "../lifetime-options.js";
-import { addRangeShapeOptions, type RangeShapeOptions, rangeShapeOf } from "../range-options.js";
-import { inLine, scriptError } from "./script.js";
-import { wordsOf } from "./words.js";
+import type { EngineError } from "../../base/errors.ts";
+import type { TxnStep } from "../../client/api/kv/txn-steps.ts";
+import { withDashHint } from "../dash-hint.ts";
+import { addKeyOptions, type KeyOptions, selectionOf } from "../key-options.ts";
+import { addLifetimeOptions, type LifetimeOptions, lifetimeOf } from "../lifetime-options.ts";
+import { addRangeShapeOptions, type RangeShapeOptions, rangeShapeOf } from "../range-options.ts";
+import { inLine, scriptError } from "./script.ts";
+import { wordsOf } from "./words.ts";
 
 /** Parses one step, which uses the syntax of the `put`, `get` or `del` command. */
 export function stepOfLine(text: string, line: number): TxnStep {

@@ -1,4 +1,4 @@
-import { scriptError } from "./script.js";
+import { scriptError } from "./script.ts";
 
 const word = /\s*(?:"((?:[^"\\]|\\.)*)"|'([^']*)'|([^\s"']+))(?=\s|$)/y;
 const escapes = /\\(?:x([0-9a-fA-F]{2})|(.))/g;

@@ -1,7 +1,8 @@
 import { existsSync } from "node:fs";
-import type { AuthAdmin, PermissionTarget } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import { writePrivateFile } from "../private-file.js";
+import { EngineError } from "../../base/errors.ts";
+import type { AuthAdmin } from "../../client/api/admin/auth-admin.ts";
+import type { PermissionTarget } from "../../client/api/admin/permission-target.ts";
+import { writePrivateFile } from "../private-file.ts";
 
 export interface NewUser {
   readonly name: string;

@@ -1,6 +1,9 @@
-import type { PermissionTarget } from "@d-engine/client";
-import { keysOfTarget, NAMED_FOLDERS } from "@d-engine/client/internal";
 import type { Command } from "commander";
+import {
+  keysOfTarget,
+  NAMED_FOLDERS,
+  type PermissionTarget,
+} from "../../client/api/admin/permission-target.ts";
 
 /** Spells a kind of `PermissionTarget` as the command line does. */
 export function flagOf(kind: string): string {

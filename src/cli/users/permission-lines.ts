@@ -1,8 +1,13 @@
 import { unescape as decodeLeniently } from "node:querystring";
-import type { AuthRole, PermissionTarget } from "@d-engine/client";
-import { keysOfTarget, NAMED_FOLDERS, spanOf } from "@d-engine/client/internal";
-import { escaped } from "../printable.js";
-import { flagOf } from "./named-targets.js";
+import type { AuthRole } from "../../client/api/admin/auth-admin.ts";
+import {
+  keysOfTarget,
+  NAMED_FOLDERS,
+  type PermissionTarget,
+} from "../../client/api/admin/permission-target.ts";
+import { spanOf } from "../../client/api/key-selection.ts";
+import { escaped } from "../printable.ts";
+import { flagOf } from "./named-targets.ts";
 
 type Permission = AuthRole["permissions"][number];
 

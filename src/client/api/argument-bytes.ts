@@ -1,7 +1,7 @@
-import { Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { Bytes } from "./client-types.js";
-import { toBytes } from "./to-bytes.js";
+import { EngineError } from "../../base/errors.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import type { Bytes } from "./client-types.ts";
+import { toBytes } from "./to-bytes.ts";
 
 const encoder = new TextEncoder();
 const loneSurrogate = /\p{Surrogate}/u;

@@ -1,6 +1,6 @@
-import { refuseArgument } from "./arguments/checks.js";
-import { shownArgument } from "./arguments/shown-argument.js";
-import { toText } from "./to-bytes.js";
+import { refuseArgument } from "./arguments/checks.ts";
+import { shownArgument } from "./arguments/shown-argument.ts";
+import { toText } from "./to-bytes.ts";
 
 /** `Value` with every `Uint8Array` in it replaced by a string. */
 export type AsText<Value> = Value extends Uint8Array

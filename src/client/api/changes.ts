@@ -1,4 +1,4 @@
-import { SingleReader, type StreamOwner } from "./single-reader.js";
+import { SingleReader, type StreamOwner } from "./single-reader.ts";
 
 /** The observable value behind a `Changes` stream. @internal */
 export interface ChangeSource<Value> {

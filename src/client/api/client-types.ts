@@ -1,5 +1,7 @@
-import type { NodeId, NodeStatus, RoleKind, Term } from "@d-engine/core";
-import { type FieldChecks, isNumber, isOneOf, isSignal } from "./arguments/checks.js";
+import type { NodeId, Term } from "../../base/ids.ts";
+import type { RoleKind } from "../../raft/effects.ts";
+import type { NodeStatus } from "../../raft/entry.ts";
+import { type FieldChecks, isNumber, isOneOf, isSignal } from "./arguments/checks.ts";
 
 /** Keys and values are bytes. A string is stored as UTF-8. */
 export type Bytes = string | Uint8Array;

@@ -1,4 +1,4 @@
-import type { NodeId } from "@d-engine/core";
+import type { NodeId } from "../../base/ids.ts";
 import type {
   Bytes,
   CallOptions,
@@ -8,9 +8,9 @@ import type {
   ReadOptions,
   ScanResult,
   WatchMembershipOptions,
-} from "./client-types.js";
-import type { KvOperations } from "./kv/kv-operations.js";
-import type { Lease } from "./kv/lease.js";
+} from "./client-types.ts";
+import type { KvOperations } from "./kv/kv-operations.ts";
+import type { Lease } from "./kv/lease.ts";
 
 /** Options for `put`. */
 export interface PutOptions extends CallOptions {

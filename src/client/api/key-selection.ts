@@ -1,10 +1,10 @@
-import type { KeySpan } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { briefCopy } from "./argument-bytes.js";
-import { checkOf } from "./arguments/checks.js";
-import { shownArgument } from "./arguments/shown-argument.js";
-import type { Bytes } from "./client-types.js";
-import { toBytes } from "./to-bytes.js";
+import { EngineError } from "../../base/errors.ts";
+import type { KeySpan } from "../../wire/codec/kv-command.ts";
+import { briefCopy } from "./argument-bytes.ts";
+import { checkOf } from "./arguments/checks.ts";
+import { shownArgument } from "./arguments/shown-argument.ts";
+import type { Bytes } from "./client-types.ts";
+import { toBytes } from "./to-bytes.ts";
 
 /**
  * Selects a single key, all keys with a prefix, or all keys from `start` (inclusive) to `end`

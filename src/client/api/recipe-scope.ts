@@ -1,7 +1,9 @@
-import { type Clock, EngineError, type Logger } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import type { AbstractKvClient } from "./kv/abstract-kv-client.js";
-import type { MemberClock } from "./member-clocks.js";
+import { BusyMap } from "../../base/busy-map.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import type { AbstractKvClient } from "./kv/abstract-kv-client.ts";
+import type { MemberClock } from "./member-clocks.ts";
 
 /**
  * `alone` is a node without other members. A member is `starting` until it first knows of a leader, and

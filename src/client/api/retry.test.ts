@@ -1,12 +1,13 @@
-import { ENGINE_ERRORS, EngineError, type EngineErrorCode, nodeId } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { ENGINE_ERRORS, EngineError, type EngineErrorCode } from "../../base/errors.ts";
+import { nodeId } from "../../base/ids.ts";
 import {
   decideRetry,
   type FailedAttempt,
   RETRY_PAUSE_FIRST_MS,
   RETRY_PAUSE_MAX_MS,
-} from "./retry.js";
+} from "./retry.ts";
 
 const leader = { leaderId: nodeId(2), address: "h:2" };
 

@@ -1,4 +1,5 @@
-import { backoffMs, type EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
+import { type EngineError, type EngineErrorCode, isEngineError } from "../../base/errors.ts";
+import { backoffMs } from "../../base/timing/backoff.ts";
 
 /** Reads can always be retried; writes only if the last attempt definitely had no effect. */
 export type OperationKind = "read" | "write";

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { SingleReader, type StreamOwner } from "./single-reader.js";
+import { SingleReader, type StreamOwner } from "./single-reader.ts";
 
 class Numbers extends SingleReader<number> {
   readonly released: unknown[] = [];

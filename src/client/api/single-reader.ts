@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import { tracedFailure } from "./traced.js";
+import { EngineError } from "../../base/errors.ts";
+import { tracedFailure } from "./traced.ts";
 
 /** The client or recipe that a stream belongs to. */
 export interface StreamOwner {

@@ -1,4 +1,7 @@
-import { type Clock, type Random, realTime, startLongTimer, type Timer } from "@d-engine/core";
+import { startLongTimer } from "../../base/long-timer.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import { realTime } from "../../base/timing/real-time.ts";
 
 /**
  * The real clock. Its timers support arbitrarily long delays and keep the process alive.

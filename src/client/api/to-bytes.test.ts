@@ -1,8 +1,8 @@
-import { isEngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Bytes } from "./client-types.js";
-import { toBytes, toText } from "./to-bytes.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Bytes } from "./client-types.ts";
+import { toBytes, toText } from "./to-bytes.ts";
 
 describe("toBytes", () => {
   it("encodes a string as UTF-8 that toText decodes", async () => {

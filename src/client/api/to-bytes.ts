@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import type { Bytes } from "./client-types.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Bytes } from "./client-types.ts";
 
 const encoder = new TextEncoder();
 // Throw on invalid UTF-8 instead of substituting characters, and keep the byte order mark so that

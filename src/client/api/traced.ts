@@ -1,4 +1,4 @@
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../base/errors.ts";
 
 /*
  * An error that is created in a timer or socket callback has no frame of the caller. Capturing a

@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
-import { type FieldChecks, isBoolean, isNumber, isOneOf } from "./arguments/checks.js";
-import { CALL_CHECKS, type CallOptions } from "./client-types.js";
+import { EngineError } from "../../base/errors.ts";
+import { type FieldChecks, isBoolean, isNumber, isOneOf } from "./arguments/checks.ts";
+import { CALL_CHECKS, type CallOptions } from "./client-types.ts";
 
 /**
  * A key with its value and metadata. You own the byte arrays. In watch events from a Rust d-engine

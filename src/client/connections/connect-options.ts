@@ -1,14 +1,14 @@
-import { EngineError } from "@d-engine/core";
-import { parseEndpoints } from "@d-engine/rpc";
-import { type ClientTls, type TlsSource, tlsSourceOf } from "@d-engine/rpc/http2";
-import { isAnything, isArray, isSignal } from "../api/arguments/checks.js";
-import { declareCall, declareOptions } from "../api/arguments/declare-call.js";
+import { EngineError } from "../../base/errors.ts";
+import { type ClientTls, type TlsSource, tlsSourceOf } from "../../wire/rpc/client/client-tls.ts";
+import { parseEndpoints } from "../../wire/rpc/endpoints.ts";
+import { isAnything, isArray, isSignal } from "../api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../api/arguments/declare-call.ts";
 import {
   CREDENTIAL_CHECKS,
   type CredentialOptions,
   type Credentials,
   credentialsOf,
-} from "./credentials.js";
+} from "./credentials.ts";
 
 /** Options for `connect`: credentials, encryption and limits. */
 export interface ConnectOptions extends CredentialOptions {

@@ -1,6 +1,7 @@
-import type { Clock, Random } from "@d-engine/core";
-import type { NodeChannel } from "@d-engine/rpc";
-import type { RequestLimits } from "./request-limits.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import type { NodeChannel } from "../../wire/rpc/call-types.ts";
+import type { RequestLimits } from "./request-limits.ts";
 
 /**
  * The network, clock and randomness used by connections. The simulator replaces them all.

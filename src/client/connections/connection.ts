@@ -1,6 +1,6 @@
-import { session } from "@d-engine/proto";
-import type { NodeChannel } from "@d-engine/rpc";
-import { pathOf } from "@d-engine/rpc";
+import { session } from "../../wire/proto/index.ts";
+import type { NodeChannel } from "../../wire/rpc/call-types.ts";
+import { pathOf } from "../../wire/rpc/method-path.ts";
 import type {
   TransportAnswer,
   TransportCallOptions,
@@ -10,18 +10,18 @@ import type {
   TransportStreamKind,
   TransportStreamMessages,
   TransportStreamOptions,
-} from "../protocol/client-transport.js";
-import type { WatchInput, WatchOutput } from "../protocol/watch-messages.js";
-import type { ConnectionPorts } from "./connection-ports.js";
-import { ContractWatches } from "./contract/contract-watches.js";
-import type { CallTarget } from "./contract/own-services.js";
-import { UnaryCalls } from "./contract/unary-calls.js";
-import { type Credentials, headersOf, lacksToken } from "./credentials.js";
-import type { InboundStream } from "./inbound-stream.js";
-import { OperationLink } from "./operations/operation-link.js";
-import { PROXY_LIMITS } from "./request-limits.js";
-import { StaleConnectionDetector } from "./stale-connection-detector.js";
-import { type StreamStart, startStream } from "./start-stream.js";
+} from "../protocol/client-transport.ts";
+import type { WatchInput, WatchOutput } from "../protocol/watch-messages.ts";
+import type { ConnectionPorts } from "./connection-ports.ts";
+import { ContractWatches } from "./contract/contract-watches.ts";
+import type { CallTarget } from "./contract/own-services.ts";
+import { UnaryCalls } from "./contract/unary-calls.ts";
+import { type Credentials, headersOf, lacksToken } from "./credentials.ts";
+import type { InboundStream } from "./inbound-stream.ts";
+import { OperationLink } from "./operations/operation-link.ts";
+import { PROXY_LIMITS } from "./request-limits.ts";
+import { StaleConnectionDetector } from "./stale-connection-detector.ts";
+import { type StreamStart, startStream } from "./start-stream.ts";
 
 /** Limits and credentials for connections to nodes. @internal */
 export interface ConnectionOptions {

@@ -1,10 +1,12 @@
-import { type Clock, EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
-import { auth, create, fromBinary, toBinary } from "@d-engine/proto";
-import type { CallChannel, CallHeaders } from "@d-engine/rpc";
-import { pathOf } from "@d-engine/rpc";
-import { type FieldChecks, isAnything, isSecret } from "../api/arguments/checks.js";
-import { askNode } from "../protocol/ask-node.js";
-import type { TransportFailure } from "../protocol/client-transport.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { kindOfGiven, nameOfThrown } from "../../base/thrown.ts";
+import { auth, create, fromBinary, toBinary } from "../../wire/proto/index.ts";
+import type { CallChannel, CallHeaders } from "../../wire/rpc/call-types.ts";
+import { pathOf } from "../../wire/rpc/method-path.ts";
+import { type FieldChecks, isAnything, isSecret } from "../api/arguments/checks.ts";
+import { askNode } from "../protocol/ask-node.ts";
+import type { TransportFailure } from "../protocol/client-transport.ts";
 
 /** Credentials for a client: a user and password, or a token. */
 export interface CredentialOptions {

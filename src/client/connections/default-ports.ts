@@ -1,11 +1,12 @@
-import type { NodeChannel } from "@d-engine/rpc";
-import { isSocket } from "@d-engine/rpc";
-import { type ChannelOptions, Http2Channel, socketPlace } from "@d-engine/rpc/http2";
-import { systemClock, systemRandom } from "../api/system-clock.js";
-import type { ConnectionPorts } from "./connection-ports.js";
-import { withinCluster } from "./known-cluster.js";
-import { withRelays } from "./relaying-channel.js";
-import { NO_LIMITS } from "./request-limits.js";
+import type { NodeChannel } from "../../wire/rpc/call-types.ts";
+import { type ChannelOptions, Http2Channel } from "../../wire/rpc/client/http2-channel.ts";
+import { socketPlace } from "../../wire/rpc/client/socket-place.ts";
+import { isSocket } from "../../wire/rpc/endpoints.ts";
+import { systemClock, systemRandom } from "../api/system-clock.ts";
+import type { ConnectionPorts } from "./connection-ports.ts";
+import { withinCluster } from "./known-cluster.ts";
+import { withRelays } from "./relaying-channel.ts";
+import { NO_LIMITS } from "./request-limits.ts";
 
 /** Creates a lazily connecting channel to the node at `address`. @internal */
 export function nodeChannel(address: string, options: ChannelOptions): NodeChannel {

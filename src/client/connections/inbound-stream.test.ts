@@ -1,6 +1,6 @@
-import type { Clock } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { InboundStream } from "./inbound-stream.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { InboundStream } from "./inbound-stream.ts";
 
 let rings: (() => void)[];
 let source: string[];

@@ -1,9 +1,9 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
 import type {
   TransportFailure,
   TransportStream,
   TransportStreamEvent,
-} from "../protocol/client-transport.js";
+} from "../protocol/client-transport.ts";
 
 /** The source is paused once this many messages or bytes are buffered. */
 const waitingMessagesMax = 1_024;

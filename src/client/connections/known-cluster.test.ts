@@ -1,7 +1,13 @@
-import type { CallEnd, CallHeaders, CallStart, NodeChannel, ReceivedHeaders } from "@d-engine/rpc";
-import { CALL_STATUS } from "@d-engine/rpc";
 import { expect, it } from "vitest";
-import { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./known-cluster.js";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type {
+  CallEnd,
+  CallHeaders,
+  CallStart,
+  NodeChannel,
+  ReceivedHeaders,
+} from "../../wire/rpc/call-types.ts";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER, withinCluster } from "./known-cluster.ts";
 
 const put = { path: "/d_engine.client.v1.RaftClientService/HandleClientWrite" };
 const headersOf = (headers: CallHeaders): ReceivedHeaders => ({

@@ -1,3 +1,4 @@
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
 import type {
   CallEnd,
   CallHeaders,
@@ -6,9 +7,9 @@ import type {
   NodeChannel,
   OpenCall,
   ReceivedHeaders,
-} from "@d-engine/rpc";
-import { CALL_STATUS, HEALTH_PATH } from "@d-engine/rpc";
-import type { ConnectionPorts } from "./connection-ports.js";
+} from "../../wire/rpc/call-types.ts";
+import { HEALTH_PATH } from "../../wire/rpc/method-path.ts";
+import type { ConnectionPorts } from "./connection-ports.ts";
 
 /**
  * Request header with the expected cluster id. A node of another cluster rejects the call without

@@ -1,11 +1,11 @@
-import type { Clock } from "@d-engine/core";
-import type { CallEnd, CallStart, NodeChannel } from "@d-engine/rpc";
-import { CALL_STATUS, type CallStatus } from "@d-engine/rpc";
 import { beforeEach, describe, expect, it } from "vitest";
-import type { TransportAnswer } from "../protocol/client-transport.js";
-import { CODE_TRAILER, sessionNumberOf } from "../protocol/wire-errors.js";
-import { type ConnectOptions, resolveConnectOptions } from "./connect-options.js";
-import { NodeConnections } from "./node-connections.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { CALL_STATUS, type CallStatus } from "../../wire/rpc/call-status.ts";
+import type { CallEnd, CallStart, NodeChannel } from "../../wire/rpc/call-types.ts";
+import type { TransportAnswer } from "../protocol/client-transport.ts";
+import { CODE_TRAILER, sessionNumberOf } from "../protocol/wire-errors.ts";
+import { type ConnectOptions, resolveConnectOptions } from "./connect-options.ts";
+import { NodeConnections } from "./node-connections.ts";
 
 const address = "node:1";
 

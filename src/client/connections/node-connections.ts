@@ -1,4 +1,4 @@
-import { endpointsMax } from "@d-engine/rpc";
+import { endpointsMax } from "../../wire/rpc/endpoints.ts";
 import type {
   ClientTransport,
   TransportAnswer,
@@ -12,10 +12,10 @@ import type {
   TransportStreamMessages,
   TransportStreamOptions,
   TransportStreamRequestOf,
-} from "../protocol/client-transport.js";
-import { Connection, type ConnectionOptions } from "./connection.js";
-import type { ConnectionPorts } from "./connection-ports.js";
-import { InboundStream } from "./inbound-stream.js";
+} from "../protocol/client-transport.ts";
+import { Connection, type ConnectionOptions } from "./connection.ts";
+import type { ConnectionPorts } from "./connection-ports.ts";
+import { InboundStream } from "./inbound-stream.ts";
 
 /**
  * A client's connection pool, with one connection per node. Once the pool has `endpointsMax`

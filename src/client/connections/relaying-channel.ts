@@ -1,6 +1,13 @@
-import type { CallEnd, CallListener, CallStart, NodeChannel, OpenCall } from "@d-engine/rpc";
-import { CALL_STATUS, HEALTH_PATH } from "@d-engine/rpc";
-import type { ConnectionPorts } from "./connection-ports.js";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type {
+  CallEnd,
+  CallListener,
+  CallStart,
+  NodeChannel,
+  OpenCall,
+} from "../../wire/rpc/call-types.ts";
+import { HEALTH_PATH } from "../../wire/rpc/method-path.ts";
+import type { ConnectionPorts } from "./connection-ports.ts";
 
 /**
  * Request header with the address of a member that the client cannot reach directly. The receiving

@@ -1,4 +1,4 @@
-import type { ReceivedHeaders } from "@d-engine/rpc";
+import type { ReceivedHeaders } from "../../wire/rpc/call-types.ts";
 
 /**
  * Size and age at which a long-lived request is replaced, so that a proxy does not cut it off.

@@ -1,17 +1,18 @@
-import { type EngineError, isEngineError } from "@d-engine/core";
-import { client, kvService } from "@d-engine/proto";
-import type { CallChannel, CallEnd, CallHeaders } from "@d-engine/rpc";
-import { CALL_STATUS, pathOf } from "@d-engine/rpc";
-import { failureOfStatus } from "../protocol/call-failure.js";
+import { type EngineError, isEngineError } from "../../base/errors.ts";
+import { client, kvService } from "../../wire/proto/index.ts";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type { CallChannel, CallEnd, CallHeaders } from "../../wire/rpc/call-types.ts";
+import { pathOf } from "../../wire/rpc/method-path.ts";
+import { failureOfStatus } from "../protocol/call-failure.ts";
 import type {
   TransportFailure,
   TransportStreamInputs,
   TransportStreamKind,
   TransportStreamMessages,
-} from "../protocol/client-transport.js";
-import { decodeWatchOutputs, encodeWatchInput } from "../protocol/watch-wire.js";
-import { decodeMembershipSnapshot } from "../protocol/wire-messages.js";
-import type { InboundStream } from "./inbound-stream.js";
+} from "../protocol/client-transport.ts";
+import { decodeWatchOutputs, encodeWatchInput } from "../protocol/watch-wire.ts";
+import { decodeMembershipSnapshot } from "../protocol/wire-messages.ts";
+import type { InboundStream } from "./inbound-stream.ts";
 
 /** The wire format of one kind of stream. */
 interface StreamFormat<Kind extends TransportStreamKind> {

@@ -1,9 +1,9 @@
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
-import { parseHostPort } from "@d-engine/rpc";
-import type { TlsContext } from "@d-engine/rpc/http2";
 import type { ChannelCredentials } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
+import type { TlsContext } from "../../wire/rpc/client/client-tls.ts";
+import { parseHostPort } from "../../wire/rpc/endpoints.ts";
 
 /** The credentials and options that secure a gRPC library channel. @internal */
 export interface ChannelSecurity {

@@ -1,7 +1,7 @@
 import { isIPv6, type Socket, SocketAddress } from "node:net";
-import { realTime } from "@d-engine/core";
 import type { ChannelOptions, experimental } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
+import { realTime } from "../../base/timing/real-time.ts";
 
 /** The target scheme that makes the gRPC library resolve addresses through `AbortableResolver`. */
 const scheme = "d-engine";

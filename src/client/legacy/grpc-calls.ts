@@ -1,15 +1,4 @@
 import type { Socket } from "node:net";
-import { timerMsMax } from "@d-engine/core";
-import type {
-  CallChannel,
-  CallEnd,
-  CallHeaders,
-  CallListener,
-  CallStart,
-  OpenCall,
-} from "@d-engine/rpc";
-import { CALL_STATUS, isSocket } from "@d-engine/rpc";
-import { WINDOW_BYTES } from "@d-engine/rpc/http2";
 import type {
   ChannelCredentials,
   ChannelOptions,
@@ -19,8 +8,20 @@ import type {
   StatusObject,
 } from "@grpc/grpc-js";
 import loadGrpcJs from "#load-grpc-js";
-import type { ChannelSecurity } from "./channel-security.js";
-import { ConnectAttempts } from "./connect-attempts.js";
+import { timerMsMax } from "../../base/long-timer.ts";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type {
+  CallChannel,
+  CallEnd,
+  CallHeaders,
+  CallListener,
+  CallStart,
+  OpenCall,
+} from "../../wire/rpc/call-types.ts";
+import { isSocket } from "../../wire/rpc/endpoints.ts";
+import { WINDOW_BYTES } from "../../wire/rpc/http2/windows.ts";
+import type { ChannelSecurity } from "./channel-security.ts";
+import { ConnectAttempts } from "./connect-attempts.ts";
 
 /** Minimum time between DNS lookups. The default of 30 s is too slow when an IP address changes. */
 const dnsIntervalMs = 500;

@@ -4,71 +4,63 @@
  */
 
 export {
-  /** @deprecated */ strangeCharacter,
-  /** @deprecated */ userPem,
-  /** @deprecated */ userSecret,
-  /** @deprecated */ userText,
-} from "@d-engine/platform/internal";
+  strangeCharacter,
+  userPem,
+  userSecret,
+  userText,
+} from "../../platform/user-files/user-text.ts";
+export { CALL_STATUS, type CallStatus, callStatusName } from "../../wire/rpc/call-status.ts";
+export type {
+  CallChannel,
+  CallEnd,
+  CallHeaders,
+  CallListener,
+  CallStart,
+  NodeChannel,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../wire/rpc/call-types.ts";
+export { type TlsContext, tlsContextOf, tlsSourceOf } from "../../wire/rpc/client/client-tls.ts";
+export { Http2Calls, type Http2CallsOptions } from "../../wire/rpc/client/http2-calls.ts";
+export { socketPlace } from "../../wire/rpc/client/socket-place.ts";
+export { connectFailure } from "../../wire/rpc/client/tls-failure.ts";
 export {
-  /** @deprecated */ CALL_STATUS,
-  /** @deprecated */ type CallChannel,
-  /** @deprecated */ type CallEnd,
-  /** @deprecated */ type CallHeaders,
-  /** @deprecated */ type CallListener,
-  /** @deprecated */ type CallStart,
-  /** @deprecated */ type CallStatus,
-  /** @deprecated */ callStatusName,
-  /** @deprecated */ endpointsMax,
-  /** @deprecated */ type HostPort,
-  /** @deprecated */ isSocket,
-  /** @deprecated */ type NodeChannel,
-  /** @deprecated */ type OpenCall,
-  /** @deprecated */ type ParseHostPortOptions,
-  /** @deprecated */ parseEndpoints,
-  /** @deprecated */ parseHostPort,
-  /** @deprecated */ pathOf,
-  /** @deprecated */ type ReceivedHeaders,
-} from "@d-engine/rpc";
+  endpointsMax,
+  type HostPort,
+  isSocket,
+  type ParseHostPortOptions,
+  parseEndpoints,
+  parseHostPort,
+} from "../../wire/rpc/endpoints.ts";
+export { ByteQueue } from "../../wire/rpc/http2/byte-queue.ts";
+export { outgoingConnectionErrors } from "../../wire/rpc/http2/connection-errors.ts";
+export { ConnectionFault } from "../../wire/rpc/http2/connection-fault.ts";
+export { ACCEPTED_ENCODINGS } from "../../wire/rpc/http2/decompression.ts";
+export { FrameReader } from "../../wire/rpc/http2/frame-reader.ts";
+export { FRAME, H2_CODE, type H2Code, SETTING } from "../../wire/rpc/http2/frame-types.ts";
+export { HeaderEncoder, type HeaderFields } from "../../wire/rpc/http2/header-encoder.ts";
+export { HeaderList } from "../../wire/rpc/http2/header-list.ts";
+export { HpackDecoder } from "../../wire/rpc/http2/hpack-decoder.ts";
+export { Http2Connection } from "../../wire/rpc/http2/http2-connection.ts";
+export { Http2Stream, type StreamListener } from "../../wire/rpc/http2/http2-stream.ts";
 export {
-  /** @deprecated */ ACCEPTED_ENCODINGS,
-  /** @deprecated */ type BadMessage,
-  /** @deprecated */ ByteQueue,
-  /** @deprecated */ ConnectionFault,
-  /** @deprecated */ connectFailure,
-  /** @deprecated */ FRAME,
-  /** @deprecated */ FrameReader,
-  /** @deprecated */ H2_CODE,
-  /** @deprecated */ type H2Code,
-  /** @deprecated */ HeaderEncoder,
-  /** @deprecated */ type HeaderField,
-  /** @deprecated */ type HeaderFields,
-  /** @deprecated */ HeaderList,
-  /** @deprecated */ HpackDecoder,
-  /** @deprecated */ Http2Calls,
-  /** @deprecated */ type Http2CallsOptions,
-  /** @deprecated */ Http2Connection,
-  /** @deprecated */ Http2Stream,
-  /** @deprecated */ type MessageListener,
-  /** @deprecated */ MessageReader,
-  /** @deprecated */ outgoingConnectionErrors,
-  /** @deprecated */ SETTING,
-  /** @deprecated */ type StreamListener,
-  /** @deprecated */ socketPlace,
-  /** @deprecated */ type TlsContext,
-  /** @deprecated */ tlsContextOf,
-  /** @deprecated */ tlsSourceOf,
-  /** @deprecated */ WINDOW_BYTES,
-} from "@d-engine/rpc/http2";
-export { /** @deprecated */ ADMIN_CALLS } from "../api/admin/admin-calls.js";
+  type BadMessage,
+  type MessageListener,
+  MessageReader,
+} from "../../wire/rpc/http2/message-reader.ts";
+export type { HeaderField } from "../../wire/rpc/http2/static-table.ts";
+export { WINDOW_BYTES } from "../../wire/rpc/http2/windows.ts";
+export { pathOf } from "../../wire/rpc/method-path.ts";
+export { /** @deprecated */ ADMIN_CALLS } from "../api/admin/admin-calls.ts";
 export {
   /** @deprecated */ type AuthPort,
   /** @deprecated */ type AuthRequest,
   /** @deprecated */ PortAuthAdmin,
-} from "../api/admin/auth-admin.js";
+} from "../api/admin/auth-admin.ts";
 export {
   /** @deprecated */ NO_CLUSTER_SECRET_WARNING,
-} from "../api/admin/cluster-secret-warning.js";
-export { /** @deprecated */ keyArgument } from "../api/argument-bytes.js";
+} from "../api/admin/cluster-secret-warning.ts";
+export { /** @deprecated */ keyArgument } from "../api/argument-bytes.ts";
 export {
   /** @deprecated */ type ArgumentCheck,
   /** @deprecated */ checkOf,
@@ -87,60 +79,60 @@ export {
   /** @deprecated */ isSignal,
   /** @deprecated */ isText,
   /** @deprecated */ optional,
-} from "../api/arguments/checks.js";
+} from "../api/arguments/checks.ts";
 export {
   /** @deprecated */ declareCall,
   /** @deprecated */ declareOptions,
-} from "../api/arguments/declare-call.js";
-export { /** @deprecated */ nearest } from "../api/arguments/nearest.js";
-export { /** @deprecated */ shownArgument } from "../api/arguments/shown-argument.js";
+} from "../api/arguments/declare-call.ts";
+export { /** @deprecated */ nearest } from "../api/arguments/nearest.ts";
+export { /** @deprecated */ shownArgument } from "../api/arguments/shown-argument.ts";
 export {
   /** @deprecated */ type ChangeSource,
   /** @deprecated */ Changes,
   /** @deprecated */ type ChangesOptions,
-} from "../api/changes.js";
+} from "../api/changes.ts";
 export {
   /** @deprecated */ CALL_CHECKS,
   /** @deprecated */ type ClusterView,
   /** @deprecated */ READ_CHECKS,
-} from "../api/client-types.js";
-export { /** @deprecated */ spanOf } from "../api/key-selection.js";
-export { /** @deprecated */ AbstractKvClient } from "../api/kv/abstract-kv-client.js";
-export { /** @deprecated */ CLIENT_CALLS } from "../api/kv/client-calls.js";
+} from "../api/client-types.ts";
+export { /** @deprecated */ spanOf } from "../api/key-selection.ts";
+export { /** @deprecated */ AbstractKvClient } from "../api/kv/abstract-kv-client.ts";
+export { /** @deprecated */ CLIENT_CALLS } from "../api/kv/client-calls.ts";
 export {
   /** @deprecated */ checkPut,
   /** @deprecated */ EncodingClient,
-} from "../api/kv/encoding-client.js";
+} from "../api/kv/encoding-client.ts";
 export type {
   /** @deprecated */ KvOutcome,
   /** @deprecated */ KvPort,
   /** @deprecated */ KvWriteOutcome,
-} from "../api/kv/kv-port.js";
-export { /** @deprecated */ LeaseTime } from "../api/kv/lease-time.js";
-export type { /** @deprecated */ RangeShape } from "../api/kv/range.js";
-export { /** @deprecated */ RELEASE_TIMEOUT_MS } from "../api/kv/release.js";
-export { /** @deprecated */ checkTtl } from "../api/kv/ttl.js";
-export type { /** @deprecated */ TxnParts } from "../api/kv/txn-steps.js";
-export { /** @deprecated */ endsWhileAnswered } from "../api/sessions/ends-while-answered.js";
-export { /** @deprecated */ openSession } from "../api/sessions/open-session.js";
-export { /** @deprecated */ systemClock } from "../api/system-clock.js";
-export { /** @deprecated */ toBytes, /** @deprecated */ toText } from "../api/to-bytes.js";
-export { /** @deprecated */ resolveConnectOptions } from "../connections/connect-options.js";
-export type { /** @deprecated */ ConnectionOptions } from "../connections/connection.js";
-export type { /** @deprecated */ ConnectionPorts } from "../connections/connection-ports.js";
+} from "../api/kv/kv-port.ts";
+export { /** @deprecated */ LeaseTime } from "../api/kv/lease-time.ts";
+export type { /** @deprecated */ RangeShape } from "../api/kv/range.ts";
+export { /** @deprecated */ RELEASE_TIMEOUT_MS } from "../api/kv/release.ts";
+export { /** @deprecated */ checkTtl } from "../api/kv/ttl.ts";
+export type { /** @deprecated */ TxnParts } from "../api/kv/txn-steps.ts";
+export { /** @deprecated */ endsWhileAnswered } from "../api/sessions/ends-while-answered.ts";
+export { /** @deprecated */ openSession } from "../api/sessions/open-session.ts";
+export { /** @deprecated */ systemClock } from "../api/system-clock.ts";
+export { /** @deprecated */ toBytes, /** @deprecated */ toText } from "../api/to-bytes.ts";
+export { /** @deprecated */ resolveConnectOptions } from "../connections/connect-options.ts";
+export type { /** @deprecated */ ConnectionOptions } from "../connections/connection.ts";
+export type { /** @deprecated */ ConnectionPorts } from "../connections/connection-ports.ts";
 export {
   /** @deprecated */ nodeChannel,
   /** @deprecated */ socketPorts,
-} from "../connections/default-ports.js";
-export { /** @deprecated */ InboundStream } from "../connections/inbound-stream.js";
+} from "../connections/default-ports.ts";
+export { /** @deprecated */ InboundStream } from "../connections/inbound-stream.ts";
 export {
   /** @deprecated */ CLUSTER_HEADER,
   /** @deprecated */ FOR_CLUSTER_HEADER,
   /** @deprecated */ withinCluster,
-} from "../connections/known-cluster.js";
-export { /** @deprecated */ NodeConnections } from "../connections/node-connections.js";
-export { /** @deprecated */ FOR_MEMBER_HEADER } from "../connections/relaying-channel.js";
-export { /** @deprecated */ failureOfStatus } from "../protocol/call-failure.js";
+} from "../connections/known-cluster.ts";
+export { /** @deprecated */ NodeConnections } from "../connections/node-connections.ts";
+export { /** @deprecated */ FOR_MEMBER_HEADER } from "../connections/relaying-channel.ts";
+export { /** @deprecated */ failureOfStatus } from "../protocol/call-failure.ts";
 export type {
   /** @deprecated */ ClientTransport,
   /** @deprecated */ TransportAnswer,
@@ -159,12 +151,12 @@ export type {
   /** @deprecated */ TransportStreamRequest,
   /** @deprecated */ TransportStreamRequestOf,
   /** @deprecated */ WriteAnswer,
-} from "../protocol/client-transport.js";
+} from "../protocol/client-transport.ts";
 export {
   /** @deprecated */ leftOut,
   /** @deprecated */ type WatchInput,
   /** @deprecated */ type WatchOutput,
-} from "../protocol/watch-messages.js";
+} from "../protocol/watch-messages.ts";
 export {
   /** @deprecated */ CODE_TRAILER,
   /** @deprecated */ engineCodeOfNumber,
@@ -176,23 +168,23 @@ export {
   /** @deprecated */ sessionNumberOf,
   /** @deprecated */ WIRE_ERRORS,
   /** @deprecated */ type WireStatus,
-} from "../protocol/wire-errors.js";
+} from "../protocol/wire-errors.ts";
 export {
   /** @deprecated */ additionOf,
   /** @deprecated */ checkedId,
   /** @deprecated */ promotionOf,
   /** @deprecated */ removalOf,
-} from "../remote/admin/admin-messages.js";
-export { /** @deprecated */ sealedBackup } from "../remote/admin/backup.js";
-export { /** @deprecated */ connectAuthPort } from "../remote/admin/remote-auth.js";
-export { /** @deprecated */ replaceMember } from "../remote/admin/replace-member.js";
+} from "../remote/admin/admin-messages.ts";
+export { /** @deprecated */ sealedBackup } from "../remote/admin/backup.ts";
+export { /** @deprecated */ connectAuthPort } from "../remote/admin/remote-auth.ts";
+export { /** @deprecated */ replaceMember } from "../remote/admin/replace-member.ts";
 export {
   /** @deprecated */ connectLazilyOver,
   /** @deprecated */ connectOver,
-} from "../remote/connect.js";
-export type { /** @deprecated */ ClientPorts } from "../remote/remote-backend.js";
+} from "../remote/connect.ts";
+export type { /** @deprecated */ ClientPorts } from "../remote/remote-backend.ts";
 export {
   /** @deprecated */ type ChannelSecurity,
   /** @deprecated */ channelSecurity,
-} from "./channel-security.js";
-export { /** @deprecated */ GrpcCalls } from "./grpc-calls.js";
+} from "./channel-security.ts";
+export { /** @deprecated */ GrpcCalls } from "./grpc-calls.ts";

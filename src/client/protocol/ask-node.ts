@@ -1,6 +1,6 @@
-import type { CallChannel, CallStart } from "@d-engine/rpc";
-import { failureOfStatus } from "./call-failure.js";
-import type { TransportFailure } from "./client-transport.js";
+import type { CallChannel, CallStart } from "../../wire/rpc/call-types.ts";
+import { failureOfStatus } from "./call-failure.ts";
+import type { TransportFailure } from "./client-transport.ts";
 
 /** A unary request to one node. */
 export interface UnaryRequest extends CallStart {

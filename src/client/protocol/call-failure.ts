@@ -1,15 +1,15 @@
-import type { EngineErrorCode } from "@d-engine/core";
-import type { CallEnd, ReceivedHeaders } from "@d-engine/rpc";
-import { CALL_STATUS } from "@d-engine/rpc";
-import type { TransportFailure } from "./client-transport.js";
-import { describeEnd, httpStatusOf } from "./describe-end.js";
+import type { EngineErrorCode } from "../../base/errors.ts";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type { CallEnd, ReceivedHeaders } from "../../wire/rpc/call-types.ts";
+import type { TransportFailure } from "./client-transport.ts";
+import { describeEnd, httpStatusOf } from "./describe-end.ts";
 import {
   CODE_TRAILER,
   engineCodeOfSessionNumber,
   LEADER_TRAILER,
   parseLeaderTrailer,
   RETRY_AFTER_TRAILER,
-} from "./wire-errors.js";
+} from "./wire-errors.ts";
 
 /**
  * Statuses that guarantee the call was not executed. Any other status, especially UNAVAILABLE and

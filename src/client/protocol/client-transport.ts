@@ -1,12 +1,12 @@
-import type { KvQueryResult } from "@d-engine/codec";
-import type { EngineErrorCode, LeaderHint } from "@d-engine/core";
+import type { EngineErrorCode, LeaderHint } from "../../base/errors.ts";
+import type { KvQueryResult } from "../../wire/codec/kv-command.ts";
 import type {
   ClusterView,
   Consistency,
   MembershipSnapshot,
   ScanResult,
-} from "../api/client-types.js";
-import type { WatchInput, WatchOutput } from "./watch-messages.js";
+} from "../api/client-types.ts";
+import type { WatchInput, WatchOutput } from "./watch-messages.ts";
 
 /** A request to a node. Its bytes must not be modified while the call is in flight. @internal */
 export type TransportRequest =

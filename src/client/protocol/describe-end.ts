@@ -1,5 +1,5 @@
-import type { CallEnd } from "@d-engine/rpc";
-import { CALL_STATUS, callStatusName } from "@d-engine/rpc";
+import { CALL_STATUS, callStatusName } from "../../wire/rpc/call-status.ts";
+import type { CallEnd } from "../../wire/rpc/call-types.ts";
 
 /** Likely causes of the HTTP errors that a proxy returns instead of a node's response. */
 const PROXY_CAUSES: ReadonlyMap<number, string> = new Map([

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeAnswer } from "./wire-messages.js";
+import { decodeAnswer } from "./wire-messages.ts";
 
 const scan = { kind: "scan", prefix: new Uint8Array(0), consistency: undefined } as const;
 /** One entry, `a` = `b`, at revision 7. */

@@ -1,13 +1,13 @@
-import { isEngineError } from "@d-engine/core";
-import { client, cluster, kvService } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
+import { isEngineError } from "../../base/errors.ts";
+import { client, cluster, kvService } from "../../wire/proto/index.ts";
+import { pathOf } from "../../wire/rpc/method-path.ts";
 import type {
   TransportAnswer,
   TransportFailure,
   TransportMethod,
   TransportRequest,
-} from "./client-transport.js";
-import { decodeAnswer } from "./wire-messages.js";
+} from "./client-transport.ts";
+import { decodeAnswer } from "./wire-messages.ts";
 
 /** The unary RPC for each kind of request, used when there is no operation stream. */
 export const UNARY_PATHS: Readonly<Record<TransportMethod, string>> = {

@@ -1,5 +1,5 @@
-import type { KeySpan } from "@d-engine/codec";
-import type { WatchEvent } from "../api/watch-types.js";
+import type { KeySpan } from "../../wire/codec/kv-command.ts";
+import type { WatchEvent } from "../api/watch-types.ts";
 
 /** A client message on a watch stream. @internal */
 export type WatchInput =

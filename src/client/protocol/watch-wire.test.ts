@@ -1,7 +1,7 @@
-import { encodeSameEvents, joinWatchAnswers } from "@d-engine/codec";
-import { create, fromBinary, kvService, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { decodeWatchOutputs, encodeWatchInput } from "./watch-wire.js";
+import { encodeSameEvents, joinWatchAnswers } from "../../wire/codec/watch-events-encoder.ts";
+import { create, fromBinary, kvService, toBinary } from "../../wire/proto/index.ts";
+import { decodeWatchOutputs, encodeWatchInput } from "./watch-wire.ts";
 
 const key = Uint8Array.of(1);
 const value = Uint8Array.of(2, 3);

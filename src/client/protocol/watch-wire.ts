@@ -1,14 +1,15 @@
+import { EngineError } from "../../base/errors.ts";
+import { assertNever } from "../../base/invariant.ts";
+import { Slab } from "../../wire/codec/slab.ts";
 import {
   decodeWatchAnswers,
-  Slab,
   type WatchAnswer,
-  type WatchedChange,
   watchedBytes,
-} from "@d-engine/codec";
-import { assertNever, EngineError } from "@d-engine/core";
-import { create, kvService, toBinary } from "@d-engine/proto";
-import type { WatchEvent } from "../api/watch-types.js";
-import type { WatchInput, WatchOutput } from "./watch-messages.js";
+} from "../../wire/codec/watch-events-decoder.ts";
+import type { WatchedChange } from "../../wire/codec/watch-events-encoder.ts";
+import { create, kvService, toBinary } from "../../wire/proto/index.ts";
+import type { WatchEvent } from "../api/watch-types.ts";
+import type { WatchInput, WatchOutput } from "./watch-messages.ts";
 
 /** Backing memory for the keys and values copied out of events. */
 const copies = new Slab();

@@ -1,13 +1,14 @@
-import { ENGINE_ERRORS, type EngineErrorCode, nodeId } from "@d-engine/core";
-import { error as wire } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
+import { ENGINE_ERRORS, type EngineErrorCode } from "../../base/errors.ts";
+import { nodeId } from "../../base/ids.ts";
+import { error as wire } from "../../wire/proto/index.ts";
 import {
   engineCodeOfNumber,
   formatLeaderTrailer,
   leaderOfMetadata,
   parseLeaderTrailer,
   WIRE_ERRORS,
-} from "./wire-errors.js";
+} from "./wire-errors.ts";
 
 describe("WIRE_ERRORS", () => {
   it.each(Object.entries(WIRE_ERRORS))(

@@ -1,5 +1,6 @@
-import { type EngineErrorCode, type LeaderHint, nodeId } from "@d-engine/core";
-import { session, error as wire } from "@d-engine/proto";
+import type { EngineErrorCode, LeaderHint } from "../../base/errors.ts";
+import { nodeId } from "../../base/ids.ts";
+import { session, error as wire } from "../../wire/proto/index.ts";
 
 /**
  * The wire form of each error code in the upstream d-engine API, shared by clients and servers.

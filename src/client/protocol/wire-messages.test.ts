@@ -1,6 +1,6 @@
-import { cluster, common, create, toBinary } from "@d-engine/proto";
 import { expect, it } from "vitest";
-import { decodeAnswer } from "./wire-messages.js";
+import { cluster, common, create, toBinary } from "../../wire/proto/index.ts";
+import { decodeAnswer } from "./wire-messages.ts";
 
 it("reports the leader role even though a Rust server lists its leader as a follower", () => {
   const follower = { status: common.NodeStatus.ACTIVE, role: common.NodeRole.FOLLOWER };

@@ -1,13 +1,12 @@
-import { decodeKvQueryResult, type KvQueryResult, varintSize, Writer } from "@d-engine/codec";
-import {
-  assertNever,
-  EngineError,
-  type EngineErrorCode,
-  type NodeId,
-  type NodeStatus,
-  nodeId,
-  type RoleKind,
-} from "@d-engine/core";
+import { EngineError, type EngineErrorCode } from "../../base/errors.ts";
+import { type NodeId, nodeId } from "../../base/ids.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { RoleKind } from "../../raft/effects.ts";
+import type { NodeStatus } from "../../raft/entry.ts";
+import type { KvQueryResult } from "../../wire/codec/kv-command.ts";
+import { decodeKvQueryResult } from "../../wire/codec/kv-query-result-decoder.ts";
+import { varintSize } from "../../wire/codec/wire-type.ts";
+import { Writer } from "../../wire/codec/writer.ts";
 import {
   client,
   cluster,
@@ -17,17 +16,17 @@ import {
   fromBinary,
   type MessageShape,
   toBinary,
-} from "@d-engine/proto";
+} from "../../wire/proto/index.ts";
 import type {
   ClusterView,
   Consistency,
   MemberInfo,
   MembershipSnapshot,
   ScanResult,
-} from "../api/client-types.js";
-import type { OperationKind } from "../api/retry.js";
-import type { TransportRequest, TransportResults, WriteAnswer } from "./client-transport.js";
-import { engineCodeOfNumber, leaderOfMetadata } from "./wire-errors.js";
+} from "../api/client-types.ts";
+import type { OperationKind } from "../api/retry.ts";
+import type { TransportRequest, TransportResults, WriteAnswer } from "./client-transport.ts";
+import { engineCodeOfNumber, leaderOfMetadata } from "./wire-errors.ts";
 
 /** Encodes `request` as a unary request message. */
 export function encodeRequest(request: TransportRequest): Uint8Array {

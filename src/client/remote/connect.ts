@@ -1,16 +1,16 @@
-import { isSocket } from "@d-engine/rpc";
-import { setQuietTimer } from "../api/system-clock.js";
+import { isSocket } from "../../wire/rpc/endpoints.ts";
+import { setQuietTimer } from "../api/system-clock.ts";
 import {
   type ConnectOptions,
   type ResolvedConnectOptions,
   resolveConnectOptions,
-} from "../connections/connect-options.js";
-import { clusterPorts } from "../connections/default-ports.js";
-import { NodeConnections } from "../connections/node-connections.js";
-import type { FollowerPorts } from "../routing/member-follower.js";
-import { errorOfFailure } from "../routing/retrying-caller.js";
-import type { ClientPorts } from "./remote-backend.js";
-import { RemoteClient } from "./remote-client.js";
+} from "../connections/connect-options.ts";
+import { clusterPorts } from "../connections/default-ports.ts";
+import { NodeConnections } from "../connections/node-connections.ts";
+import type { FollowerPorts } from "../routing/member-follower.ts";
+import { errorOfFailure } from "../routing/retrying-caller.ts";
+import type { ClientPorts } from "./remote-backend.ts";
+import { RemoteClient } from "./remote-client.ts";
 
 /**
  * Connects to a cluster. Pass one or more nodes as `host:port` or `http://host:port`; the client

@@ -1,10 +1,10 @@
-import { parseEndpoints } from "@d-engine/rpc";
-import { tlsSourceOf } from "@d-engine/rpc/http2";
-import type { CallOptions, ClusterView } from "../api/client-types.js";
-import { CONNECT_DEFAULTS, type ConnectOptions } from "../connections/connect-options.js";
-import { grpcPorts } from "../connections/default-ports.js";
-import { withinCluster } from "../connections/known-cluster.js";
-import { NodeConnections } from "../connections/node-connections.js";
+import { tlsSourceOf } from "../../wire/rpc/client/client-tls.ts";
+import { parseEndpoints } from "../../wire/rpc/endpoints.ts";
+import type { CallOptions, ClusterView } from "../api/client-types.ts";
+import { CONNECT_DEFAULTS, type ConnectOptions } from "../connections/connect-options.ts";
+import { grpcPorts } from "../connections/default-ports.ts";
+import { withinCluster } from "../connections/known-cluster.ts";
+import { NodeConnections } from "../connections/node-connections.ts";
 
 /** One node's view of the cluster, or the reason why it could not be fetched. */
 export type ProbeResult =

@@ -1,13 +1,13 @@
-import {
-  type CommandResult,
-  decodeCommandResult,
-  encodeKvQuery,
-  type KvQuery,
-  type KvQueryResult,
-} from "@d-engine/codec";
-import { type Clock, checkTimeout, EngineError, type NodeId, type Random } from "@d-engine/core";
-import { isSocket } from "@d-engine/rpc";
-import { Changes, type ChangesOptions } from "../api/changes.js";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import type { CommandResult, KvQuery, KvQueryResult } from "../../wire/codec/kv-command.ts";
+import { encodeKvQuery } from "../../wire/codec/kv-query-encoder.ts";
+import { decodeCommandResult } from "../../wire/codec/kv-result-decoder.ts";
+import { isSocket } from "../../wire/rpc/endpoints.ts";
+import { Changes, type ChangesOptions } from "../api/changes.ts";
 import type {
   CallOptions,
   ClusterView,
@@ -16,24 +16,23 @@ import type {
   ReadOptions,
   ScanResult,
   WatchMembershipOptions,
-} from "../api/client-types.js";
-import type { KeySelection } from "../api/key-selection.js";
-import type { Backend, MembershipStream, Values } from "../api/kv/backend.js";
-import { encodingFailure } from "../api/kv/encoding-client.js";
-import type { KvWriteOutcome, WriteOptions } from "../api/kv/kv-port.js";
-import type { StreamOwner } from "../api/single-reader.js";
-import type { Watch, WatchOptions } from "../api/watch-types.js";
-import type { ResolvedConnectOptions } from "../connections/connect-options.js";
-import type { ClientTransport, WriteAnswer } from "../protocol/client-transport.js";
-import { checkConsistency } from "../protocol/wire-messages.js";
-import { discoverCluster, leaderOf } from "../routing/discovery.js";
-import type { Route } from "../routing/leader-cache.js";
-import { LeaderCache } from "../routing/leader-cache.js";
-import { type FollowerPorts, MemberFollower } from "../routing/member-follower.js";
-import { MemberRefresh } from "../routing/member-refresh.js";
-import { RetryingCaller } from "../routing/retrying-caller.js";
-import { RemoteMembership } from "./remote-membership.js";
-import { ClientWatches } from "./watch/client-watches.js";
+} from "../api/client-types.ts";
+import type { KeySelection } from "../api/key-selection.ts";
+import type { Backend, MembershipStream, Values } from "../api/kv/backend.ts";
+import { encodingFailure } from "../api/kv/encoding-client.ts";
+import type { KvWriteOutcome, WriteOptions } from "../api/kv/kv-port.ts";
+import type { StreamOwner } from "../api/single-reader.ts";
+import type { Watch, WatchOptions } from "../api/watch-types.ts";
+import type { ResolvedConnectOptions } from "../connections/connect-options.ts";
+import type { ClientTransport, WriteAnswer } from "../protocol/client-transport.ts";
+import { checkConsistency } from "../protocol/wire-messages.ts";
+import { discoverCluster, leaderOf } from "../routing/discovery.ts";
+import { LeaderCache, type Route } from "../routing/leader-cache.ts";
+import { type FollowerPorts, MemberFollower } from "../routing/member-follower.ts";
+import { MemberRefresh } from "../routing/member-refresh.ts";
+import { RetryingCaller } from "../routing/retrying-caller.ts";
+import { RemoteMembership } from "./remote-membership.ts";
+import { ClientWatches } from "./watch/client-watches.ts";
 
 /** A client's transport, clock and randomness. The simulator replaces them all. @internal */
 export interface ClientPorts {

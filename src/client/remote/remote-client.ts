@@ -1,19 +1,19 @@
-import type { ChangesOptions } from "../api/changes.js";
+import type { ChangesOptions } from "../api/changes.ts";
 import type {
   CallOptions,
   ClusterView,
   MembershipSnapshot,
   WatchMembershipOptions,
-} from "../api/client-types.js";
-import type { EngineClient } from "../api/engine-client.js";
-import type { KeySelection } from "../api/key-selection.js";
-import { checkWatch } from "../api/kv/backend-client.js";
-import { PrimaryClient } from "../api/sessions/primary-client.js";
-import { systemClock } from "../api/system-clock.js";
-import { traced } from "../api/traced.js";
-import type { Watch, WatchOptions } from "../api/watch-types.js";
-import type { ResolvedConnectOptions } from "../connections/connect-options.js";
-import { type ClientPorts, RemoteBackend } from "./remote-backend.js";
+} from "../api/client-types.ts";
+import type { EngineClient } from "../api/engine-client.ts";
+import type { KeySelection } from "../api/key-selection.ts";
+import { checkWatch } from "../api/kv/backend-client.ts";
+import { PrimaryClient } from "../api/sessions/primary-client.ts";
+import { systemClock } from "../api/system-clock.ts";
+import { traced } from "../api/traced.ts";
+import type { Watch, WatchOptions } from "../api/watch-types.ts";
+import type { ResolvedConnectOptions } from "../connections/connect-options.ts";
+import { type ClientPorts, RemoteBackend } from "./remote-backend.ts";
 
 /**
  * A client for a remote cluster. Create one with `connect`.

@@ -1,13 +1,16 @@
-import { type Clock, EngineError, type Random, sleep, type Timer } from "@d-engine/core";
-import type { ChangeSource } from "../api/changes.js";
-import type { MembershipSnapshot } from "../api/client-types.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { ChangeSource } from "../api/changes.ts";
+import type { MembershipSnapshot } from "../api/client-types.ts";
 import type {
   ClientTransport,
   TransportFailure,
   TransportStream,
-} from "../protocol/client-transport.js";
-import type { LeaderCache } from "../routing/leader-cache.js";
-import { ReconnectPace } from "../routing/reconnect-pace.js";
+} from "../protocol/client-transport.ts";
+import type { LeaderCache } from "../routing/leader-cache.ts";
+import { ReconnectPace } from "../routing/reconnect-pace.ts";
 
 export interface RemoteMembershipSetup {
   readonly transport: ClientTransport;

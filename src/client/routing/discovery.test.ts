@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import type { ClientTransport } from "../protocol/client-transport.js";
-import { discoverCluster } from "./discovery.js";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import type { ClientTransport } from "../protocol/client-transport.ts";
+import { discoverCluster } from "./discovery.ts";
 
 const leaderless = { kind: "answered", result: { members: [], leaderId: undefined } };
 const namesOther = {

@@ -1,7 +1,10 @@
-import { abortable, type Clock, EngineError, type Random, sleep } from "@d-engine/core";
-import type { ClusterView } from "../api/client-types.js";
-import type { ClientTransport } from "../protocol/client-transport.js";
-import type { KnownNode } from "./leader-cache.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import { abortable, sleep } from "../../base/timing/sleep.ts";
+import type { ClusterView } from "../api/client-types.ts";
+import type { ClientTransport } from "../protocol/client-transport.ts";
+import type { KnownNode } from "./leader-cache.ts";
 
 export interface DiscoveryOptions {
   readonly transport: ClientTransport;

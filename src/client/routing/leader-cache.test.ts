@@ -1,6 +1,6 @@
-import { nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { type KnownNode, LeaderCache } from "./leader-cache.js";
+import { nodeId } from "../../base/ids.ts";
+import { type KnownNode, LeaderCache } from "./leader-cache.ts";
 
 const [a, b, c] = ["a:1", "b:1", "c:1"].map((address, at) => ({ id: nodeId(at + 1), address })) as [
   KnownNode,

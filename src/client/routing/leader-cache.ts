@@ -1,5 +1,6 @@
-import type { LeaderHint, NodeId } from "@d-engine/core";
-import { endpointsMax } from "@d-engine/rpc";
+import type { LeaderHint } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { endpointsMax } from "../../wire/rpc/endpoints.ts";
 
 /** A node's id and address. */
 export interface KnownNode {

@@ -1,6 +1,6 @@
-import type { Clock } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { LeaderSearch } from "./leader-search.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { LeaderSearch } from "./leader-search.ts";
 
 /** A clock that advances only on request. */
 class ManualClock implements Clock {

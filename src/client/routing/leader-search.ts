@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../base/ports/clock.ts";
 
 /** The scout (the one call that probes for a leader) waits for this fraction of its backoff. */
 const scoutShare = 0.2;

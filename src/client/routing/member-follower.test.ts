@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { MemberFollower } from "./member-follower.js";
+import { MemberFollower } from "./member-follower.ts";
 
 const minuteMs = 60_000;
 

@@ -1,4 +1,6 @@
-import { backoffMs, type Random, type Timer } from "@d-engine/core";
+import type { Timer } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import { backoffMs } from "../../base/timing/backoff.ts";
 
 /** The timers and notifications with which a client follows the members. @internal */
 export interface FollowerPorts {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { MemberRefresh } from "./member-refresh.js";
+import { MemberRefresh } from "./member-refresh.ts";
 
 it("refreshes the member list with backoff while a member is disconnected, then resets the backoff", () => {
   let isFullyConnected = false;

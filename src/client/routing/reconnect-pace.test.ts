@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { ReconnectPace } from "./reconnect-pace.js";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import { ReconnectPace } from "./reconnect-pace.ts";
 
 const addresses = ["a:1", "b:1", "c:1", "d:1"];
 let clock: VirtualClock;

@@ -1,6 +1,7 @@
-import type { Clock, Random } from "@d-engine/core";
-import { RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS } from "../api/retry.js";
-import type { ClientTransport } from "../protocol/client-transport.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import { RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS } from "../api/retry.ts";
+import type { ClientTransport } from "../protocol/client-transport.ts";
 
 export interface ReconnectPaceOptions {
   /** Reports which addresses are connected. */

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import type { ClientTransport } from "../protocol/client-transport.js";
-import { LeaderCache } from "./leader-cache.js";
-import { RetryingCaller } from "./retrying-caller.js";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import type { ClientTransport } from "../protocol/client-transport.ts";
+import { LeaderCache } from "./leader-cache.ts";
+import { RetryingCaller } from "./retrying-caller.ts";
 
 it("stops retrying calls that have no timeout a few seconds after the client closes", async () => {
   const clock = new VirtualClock();

@@ -1,15 +1,12 @@
-import {
-  abortable,
-  assertNever,
-  type Clock,
-  checkTimeout,
-  EngineError,
-  type Random,
-  sleep,
-} from "@d-engine/core";
-import type { CallOptions } from "../api/client-types.js";
-import type { WriteOptions } from "../api/kv/kv-port.js";
-import { decideRetry, type OperationKind } from "../api/retry.js";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError } from "../../base/errors.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Random } from "../../base/ports/random.ts";
+import { abortable, sleep } from "../../base/timing/sleep.ts";
+import type { CallOptions } from "../api/client-types.ts";
+import type { WriteOptions } from "../api/kv/kv-port.ts";
+import { decideRetry, type OperationKind } from "../api/retry.ts";
 import type {
   ClientTransport,
   TransportAnswer,
@@ -17,9 +14,9 @@ import type {
   TransportMethod,
   TransportRequestOf,
   TransportResults,
-} from "../protocol/client-transport.js";
-import type { LeaderCache, Route } from "./leader-cache.js";
-import { LeaderSearch } from "./leader-search.js";
+} from "../protocol/client-transport.ts";
+import type { LeaderCache, Route } from "./leader-cache.ts";
+import { LeaderSearch } from "./leader-search.ts";
 
 /** One logical operation, which may take several attempts. */
 export interface Operation<Method extends TransportMethod> {

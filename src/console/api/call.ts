@@ -1,9 +1,9 @@
-import type { ClusterAdmin } from "@d-engine/client";
-import type { ConsoleLevel, ProcessesAnswer, SessionAnswer } from "../api-types.js";
-import type { EventStream } from "../http/event-stream.js";
-import type { Fields } from "../http/read-json.js";
-import type { LockDirectory } from "../store/read-processes.js";
-import type { Store } from "../store/store.js";
+import type { ClusterAdmin } from "../../client/api/admin/cluster-admin.ts";
+import type { ConsoleLevel, ProcessesAnswer, SessionAnswer } from "../api-types.ts";
+import type { EventStream } from "../http/event-stream.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { LockDirectory } from "../store/read-processes.ts";
+import type { Store } from "../store/store.ts";
 
 /** The administration calls that a console makes. */
 export type ConsoleAdmin = Pick<

@@ -1,19 +1,19 @@
-import type { Overview } from "../cluster/overview.js";
-import { readLocks } from "../store/read-locks.js";
-import { readScheduleList } from "../store/read-schedule-list.js";
-import { answer, type Call, type StoreContext } from "./call.js";
-import { deleteKey, putKey, removeMember, revokeLease, transferLeadership } from "./change.js";
-import { listFolder, readExpiringKey } from "./folders.js";
-import { readNodeOverview } from "./health.js";
-import { listKeys } from "./keys.js";
-import { listLeases } from "./leases.js";
-import { listProcesses } from "./processes.js";
-import { QUEUE_CALLS } from "./queue-calls.js";
-import { breakShownLock, runSchedule } from "./recipe-actions.js";
-import { SCHEDULE_CALLS } from "./schedule-calls.js";
-import { openSession, readSession } from "./session.js";
-import { compactStore, readSpace } from "./space.js";
-import { watchKeys } from "./watch.js";
+import type { Overview } from "../cluster/overview.ts";
+import { readLocks } from "../store/read-locks.ts";
+import { readScheduleList } from "../store/read-schedule-list.ts";
+import { answer, type Call, type StoreContext } from "./call.ts";
+import { deleteKey, putKey, removeMember, revokeLease, transferLeadership } from "./change.ts";
+import { listFolder, readExpiringKey } from "./folders.ts";
+import { readNodeOverview } from "./health.ts";
+import { listKeys } from "./keys.ts";
+import { listLeases } from "./leases.ts";
+import { listProcesses } from "./processes.ts";
+import { QUEUE_CALLS } from "./queue-calls.ts";
+import { breakShownLock, runSchedule } from "./recipe-actions.ts";
+import { SCHEDULE_CALLS } from "./schedule-calls.ts";
+import { openSession, readSession } from "./session.ts";
+import { compactStore, readSpace } from "./space.ts";
+import { watchKeys } from "./watch.ts";
 
 /** The calls that need only the store, which both kinds of console serve. */
 export const STORE_CALLS: ReadonlyMap<string, Call<StoreContext>> = new Map<

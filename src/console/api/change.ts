@@ -1,9 +1,9 @@
-import type { TxnOperation } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { ChangeAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import type { CallContext, StoreContext } from "./call.js";
-import { bytesOf, flagOf, integerOf } from "./fields.js";
+import { EngineError } from "../../base/errors.ts";
+import type { TxnOperation } from "../../wire/codec/kv-command.ts";
+import type { ChangeAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { CallContext, StoreContext } from "./call.ts";
+import { bytesOf, flagOf, integerOf } from "./fields.ts";
 
 const ids = { min: 1, max: Number.MAX_SAFE_INTEGER };
 const memberIds = { min: 1, max: 2 ** 32 - 1 };

@@ -1,7 +1,7 @@
-import type { ProcessesAnswer, SessionAnswer } from "../api-types.js";
-import { answer, type Call, type StoreContext } from "./call.js";
-import { STORE_CALLS } from "./calls.js";
-import { readOverview } from "./health.js";
+import type { ProcessesAnswer, SessionAnswer } from "../api-types.ts";
+import { answer, type Call, type StoreContext } from "./call.ts";
+import { STORE_CALLS } from "./calls.ts";
+import { readOverview } from "./health.ts";
 
 /** The context of a call to a console that uses the store through a client. */
 export interface ClientContext extends StoreContext {

@@ -1,6 +1,6 @@
-import type { KvPair } from "@d-engine/codec";
-import type { KeyEntry } from "../api-types.js";
-import { base64 } from "./fields.js";
+import type { KvPair } from "../../wire/codec/kv-command.ts";
+import type { KeyEntry } from "../api-types.ts";
+import { base64 } from "./fields.ts";
 
 const previewBytes = 160;
 

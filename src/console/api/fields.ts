@@ -1,5 +1,5 @@
-import type { Fields } from "../http/read-json.js";
-import { invalid } from "../http/refusal.js";
+import type { Fields } from "../http/read-json.ts";
+import { invalid } from "../http/refusal.ts";
 
 /** Reads a string field. Like all field readers, throws `INVALID_REQUEST` if it is invalid. */
 export function textOf(fields: Fields, name: string): string {

@@ -1,10 +1,10 @@
-import type { KeyDescription, KeyFolder } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { Fields } from "../http/read-json.js";
-import type { ExpiringKeyAnswer, FolderAnswer } from "../space-api-types.js";
-import type { StoreContext } from "./call.js";
-import { base64, bytesOf, flagOf } from "./fields.js";
-import { listKeys, readKey } from "./keys.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { KeyDescription, KeyFolder } from "../../client/api/admin/space-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { ExpiringKeyAnswer, FolderAnswer } from "../space-api-types.ts";
+import type { StoreContext } from "./call.ts";
+import { base64, bytesOf, flagOf } from "./fields.ts";
+import { listKeys, readKey } from "./keys.ts";
 
 const pageEntries = 50;
 

@@ -1,10 +1,11 @@
-import type { NodeReport } from "@d-engine/client";
-import { isEngineError, realTime } from "@d-engine/core";
-import type { Overview } from "../cluster/overview.js";
-import type { OverviewAnswer } from "../health/health-types.js";
-import { readHealth } from "../health/read-health.js";
-import { StoreClient } from "../store/store-client.js";
-import type { CallContext, StoreContext } from "./call.js";
+import { isEngineError } from "../../base/errors.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { Overview } from "../cluster/overview.ts";
+import type { OverviewAnswer } from "../health/health-types.ts";
+import { readHealth } from "../health/read-health.ts";
+import { StoreClient } from "../store/store-client.ts";
+import type { CallContext, StoreContext } from "./call.ts";
 
 const timeoutMs = 3_000;
 

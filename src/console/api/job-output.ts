@@ -1,13 +1,14 @@
-import { isEngineError } from "@d-engine/core";
-import { type OutputEvent, queue } from "@d-engine/jobs";
-import { outputText } from "@d-engine/jobs/internal";
-import type { Fields } from "../http/read-json.js";
-import type { OutputAnswer, OutputEntry } from "../queue-types.js";
-import { charsOf, outputTail } from "../queues/output-tail.js";
-import { StoreClient } from "../store/store-client.js";
-import type { StoreContext } from "./call.js";
-import { optionalTextOf, textOf } from "./fields.js";
-import { ownQueueName } from "./queue-fields.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { OutputEvent } from "../../jobs/api/output-types.ts";
+import { queue } from "../../jobs/api/queue.ts";
+import { outputText } from "../../jobs/worker/output/output-values.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { OutputAnswer, OutputEntry } from "../queue-types.ts";
+import { charsOf, outputTail } from "../queues/output-tail.ts";
+import { StoreClient } from "../store/store-client.ts";
+import type { StoreContext } from "./call.ts";
+import { optionalTextOf, textOf } from "./fields.ts";
+import { ownQueueName } from "./queue-fields.ts";
 
 /** One call reads this much, so that a long output does not hold up the application. */
 const readMax = { entries: 50_000, chars: 2_000_000 };

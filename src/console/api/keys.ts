@@ -1,13 +1,13 @@
-import { spanOf } from "@d-engine/client/internal";
-import type { KeySpan, KvPair } from "@d-engine/codec";
-import type { KeyAnswer, KeysAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import { INTERNAL_SPAN, surroundsInternal, withoutInternal } from "../store/internal-keys.js";
-import { rangeOf, type Store } from "../store/store.js";
-import type { StoreContext } from "./call.js";
-import { entryOf } from "./entries.js";
-import { base64, bytesOf, flagOf, integerOf } from "./fields.js";
-import { leaseEntry } from "./leases.js";
+import { spanOf } from "../../client/api/key-selection.ts";
+import type { KeySpan, KvPair } from "../../wire/codec/kv-command.ts";
+import type { KeyAnswer, KeysAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import { INTERNAL_SPAN, surroundsInternal, withoutInternal } from "../store/internal-keys.ts";
+import { rangeOf, type Store } from "../store/store.ts";
+import type { StoreContext } from "./call.ts";
+import { entryOf } from "./entries.ts";
+import { base64, bytesOf, flagOf, integerOf } from "./fields.ts";
+import { leaseEntry } from "./leases.ts";
 
 const pageKeysMax = 200;
 const pageKeysDefault = 50;

@@ -1,9 +1,9 @@
-import { isEngineError } from "@d-engine/core";
-import type { LeaseEntry, LeasesAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import type { Store } from "../store/store.js";
-import type { StoreContext } from "./call.js";
-import { base64, integerOf } from "./fields.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { LeaseEntry, LeasesAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { Store } from "../store/store.ts";
+import type { StoreContext } from "./call.ts";
+import { base64, integerOf } from "./fields.ts";
 
 const pageLeases = 100;
 /** Maximum number of keys listed per lease. */

@@ -1,15 +1,11 @@
-import { realTime } from "@d-engine/core";
-import {
-  type Actor,
-  EmbeddedAdmin,
-  logIn,
-  type StartedKvNode,
-  TOKEN_LIFETIME_MS,
-} from "@d-engine/server";
-import { LOCK_NAME } from "@d-engine/server/internal";
-import { nodeStore, timeoutOf } from "../store/node-store.js";
-import { readProcesses } from "../store/read-processes.js";
-import type { CallContext } from "./call.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { type Actor, EmbeddedAdmin } from "../../member/server/admin/embedded-admin.ts";
+import { logIn, TOKEN_LIFETIME_MS } from "../../member/server/auth/log-in.ts";
+import type { StartedKvNode } from "../../member/server/started-kv-node.ts";
+import { LOCK_NAME } from "../../store/storage/directory/data-directory.ts";
+import { nodeStore, timeoutOf } from "../store/node-store.ts";
+import { readProcesses } from "../store/read-processes.ts";
+import type { CallContext } from "./call.ts";
 
 /** Gives a call what it needs from a node, with the rights of `actor`, but not the node itself. */
 export function nodeContext(

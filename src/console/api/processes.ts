@@ -1,8 +1,8 @@
-import type { ProcessesAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import { INTERNAL_SPAN } from "../store/internal-keys.js";
-import { rangeOf } from "../store/store.js";
-import type { CallContext } from "./call.js";
+import type { ProcessesAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import { INTERNAL_SPAN } from "../store/internal-keys.ts";
+import { rangeOf } from "../store/store.ts";
+import type { CallContext } from "./call.ts";
 
 /** Lists the processes that share the node's directory, for callers who may see lock holders. */
 export async function listProcesses(

@@ -1,20 +1,19 @@
-import { EngineError } from "@d-engine/core";
-import { type Queue, queue } from "@d-engine/jobs";
-import type { QueueInspector } from "@d-engine/jobs/internal";
-import { cancelAllIn } from "@d-engine/jobs/internal";
-import type { ChangeAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import { invalid } from "../http/refusal.js";
-import type { CountAnswer } from "../queue-types.js";
-import { inspectorOf } from "../queues/queue-catalog.js";
-import { StoreClient } from "../store/store-client.js";
-import { answer, type Call, type StoreContext } from "./call.js";
-import { flagOf, textOf } from "./fields.js";
-import { readJobOutput } from "./job-output.js";
-import { ownQueueName, queueOf, stateOf } from "./queue-fields.js";
-import { listAllQueues, readHistory, readJobPage, readQueuePage } from "./queue-pages.js";
-import { readFailureGroups, searchJobs } from "./queue-scans.js";
-import { summarizeQueues } from "./queue-summary.js";
+import { EngineError } from "../../base/errors.ts";
+import { type Queue, queue } from "../../jobs/api/queue.ts";
+import { cancelAllIn, type QueueInspector } from "../../jobs/inspect/queue-inspector.ts";
+import type { ChangeAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import { invalid } from "../http/refusal.ts";
+import type { CountAnswer } from "../queue-types.ts";
+import { inspectorOf } from "../queues/queue-catalog.ts";
+import { StoreClient } from "../store/store-client.ts";
+import { answer, type Call, type StoreContext } from "./call.ts";
+import { flagOf, textOf } from "./fields.ts";
+import { readJobOutput } from "./job-output.ts";
+import { ownQueueName, queueOf, stateOf } from "./queue-fields.ts";
+import { listAllQueues, readHistory, readJobPage, readQueuePage } from "./queue-pages.ts";
+import { readFailureGroups, searchJobs } from "./queue-scans.ts";
+import { summarizeQueues } from "./queue-summary.ts";
 
 /** The calls that show and change job queues. */
 export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [

@@ -1,9 +1,9 @@
-import type { InspectedState } from "@d-engine/jobs/internal";
-import type { Fields } from "../http/read-json.js";
-import { invalid } from "../http/refusal.js";
-import type { JobKind, QueueRef } from "../queue-types.js";
-import { QUEUE_STATES } from "../queues/queue-catalog.js";
-import { flagOf, optionalTextOf, textOf } from "./fields.js";
+import type { InspectedState } from "../../jobs/inspect/queue-inspector.ts";
+import type { Fields } from "../http/read-json.ts";
+import { invalid } from "../http/refusal.ts";
+import type { JobKind, QueueRef } from "../queue-types.ts";
+import { QUEUE_STATES } from "../queues/queue-catalog.ts";
+import { flagOf, optionalTextOf, textOf } from "./fields.ts";
 
 /** Reads the fields `name` and `kind`, which defaults to `jobs`. */
 export function queueOf(fields: Fields): QueueRef {

@@ -1,7 +1,12 @@
-import { realTime } from "@d-engine/core";
-import type { ListOptions, QueueMinute } from "@d-engine/jobs";
-import { type InspectedJob, type QueueInspector, startedAttempts } from "@d-engine/jobs/internal";
-import type { Fields } from "../http/read-json.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { QueueMinute } from "../../jobs/api/inspection-types.ts";
+import type { ListOptions } from "../../jobs/api/job-types.ts";
+import {
+  type InspectedJob,
+  type QueueInspector,
+  startedAttempts,
+} from "../../jobs/inspect/queue-inspector.ts";
+import type { Fields } from "../http/read-json.ts";
 import type {
   JobAnswer,
   JobKind,
@@ -9,18 +14,18 @@ import type {
   JsonText,
   QueueAnswer,
   QueueList,
-} from "../queue-types.js";
+} from "../queue-types.ts";
 import {
   inspectorOf,
   misspellingHint,
   QUEUES_LISTED,
   readQueueList,
   readQueueStatus,
-} from "../queues/queue-catalog.js";
-import { StoreClient } from "../store/store-client.js";
-import type { StoreContext } from "./call.js";
-import { optionalTextOf, textOf } from "./fields.js";
-import { kindsOf, queueOf } from "./queue-fields.js";
+} from "../queues/queue-catalog.ts";
+import { StoreClient } from "../store/store-client.ts";
+import type { StoreContext } from "./call.ts";
+import { optionalTextOf, textOf } from "./fields.ts";
+import { kindsOf, queueOf } from "./queue-fields.ts";
 
 /** The jobs on a page of one state, and in each list of a page that shows all states. */
 const pageJobs = { one: 25, all: 5 };

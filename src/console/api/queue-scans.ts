@@ -1,11 +1,11 @@
-import type { Fields } from "../http/read-json.js";
-import type { FailuresAnswer, SearchAnswer } from "../queue-types.js";
-import { inspectorOf } from "../queues/queue-catalog.js";
-import { StoreClient } from "../store/store-client.js";
-import type { StoreContext } from "./call.js";
-import { flagOf, optionalTextOf, textOf } from "./fields.js";
-import { queueOf } from "./queue-fields.js";
-import { cut, listedRow } from "./queue-pages.js";
+import type { Fields } from "../http/read-json.ts";
+import type { FailuresAnswer, SearchAnswer } from "../queue-types.ts";
+import { inspectorOf } from "../queues/queue-catalog.ts";
+import { StoreClient } from "../store/store-client.ts";
+import type { StoreContext } from "./call.ts";
+import { flagOf, optionalTextOf, textOf } from "./fields.ts";
+import { queueOf } from "./queue-fields.ts";
+import { cut, listedRow } from "./queue-pages.ts";
 
 /** How many failed jobs are grouped, and how many that back off. */
 const groupedMax = { usual: 1_000, deep: 20_000 };

@@ -1,12 +1,13 @@
-import { type JobInfo, queue } from "@d-engine/jobs";
-import { type QueueSummary, readQueues } from "@d-engine/jobs/internal";
-import type { JobEntry, JobQueueEntry, QueuesAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import { timeOf } from "../store/read-schedule-list.js";
-import { StoreClient } from "../store/store-client.js";
-import type { StoreContext } from "./call.js";
-import { optionalTextOf } from "./fields.js";
-import { cut } from "./queue-pages.js";
+import type { JobInfo } from "../../jobs/api/job-types.ts";
+import { queue } from "../../jobs/api/queue.ts";
+import { type QueueSummary, readQueues } from "../../jobs/store/read-queues.ts";
+import type { JobEntry, JobQueueEntry, QueuesAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import { timeOf } from "../store/read-schedule-list.ts";
+import { StoreClient } from "../store/store-client.ts";
+import type { StoreContext } from "./call.ts";
+import { optionalTextOf } from "./fields.ts";
+import { cut } from "./queue-pages.ts";
 
 const queuesMax = 100;
 /** Maximum number of running jobs, and of failed jobs, in one response. */

@@ -1,13 +1,13 @@
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { queue } from "@d-engine/jobs";
 import { describe, expect, it, vi } from "vitest";
-import { testEngine } from "../../../jobs/test/engine-bed.js";
-import type { ConsoleLevel } from "../api-types.js";
-import { webExchange } from "../http/web-exchange.js";
-import { Site } from "../site.js";
-import { clientStore } from "../store/client-store.js";
-import { answer, type Call, type ConsoleAdmin, type StoreContext } from "./call.js";
-import { STORE_CALLS } from "./calls.js";
+import { testEngine } from "../../../test/jobs/engine-bed.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { queue } from "../../jobs/index.ts";
+import type { ConsoleLevel } from "../api-types.ts";
+import { webExchange } from "../http/web-exchange.ts";
+import { Site } from "../site.ts";
+import { clientStore } from "../store/client-store.ts";
+import { answer, type Call, type ConsoleAdmin, type StoreContext } from "./call.ts";
+import { STORE_CALLS } from "./calls.ts";
 
 const fields = { name: "mail", id: "a", state: "waiting", paused: true, signal: "go", value: "" };
 const body = JSON.stringify({ ...fields, key: "aw==", modRevision: 0 });

@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
-import type { Store } from "../store/store.js";
-import type { ConsoleAdmin, StoreContext } from "./call.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Store } from "../store/store.ts";
+import type { ConsoleAdmin, StoreContext } from "./call.ts";
 
 /**
  * Returns a context that has no way to change the store or the cluster. The reads are listed one by

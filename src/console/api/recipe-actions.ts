@@ -1,11 +1,12 @@
-import { breakLock, runScheduleNow } from "@d-engine/coordination";
-import { LOCK_KINDS } from "@d-engine/coordination/internal";
-import type { ChangeAnswer, RunScheduleAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import { invalid } from "../http/refusal.js";
-import { StoreClient } from "../store/store-client.js";
-import type { StoreContext } from "./call.js";
-import { integerOf, textOf } from "./fields.js";
+import { breakLock } from "../../coordination/lock/break-lock.ts";
+import { LOCK_KINDS } from "../../coordination/lock/list-locks.ts";
+import { runScheduleNow } from "../../coordination/schedule/run-schedule-now.ts";
+import type { ChangeAnswer, RunScheduleAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import { invalid } from "../http/refusal.ts";
+import { StoreClient } from "../store/store-client.ts";
+import type { StoreContext } from "./call.ts";
+import { integerOf, textOf } from "./fields.ts";
 
 /** Removes the holder with the fencing `token` that the page has shown, and never a later one. */
 export async function breakShownLock(

@@ -1,14 +1,14 @@
-import { realTime } from "@d-engine/core";
-import { type Queue, queue } from "@d-engine/jobs";
-import type { ChangeAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import type { QueueSchedulesAnswer, SchedulingQueue } from "../queue-types.js";
-import { misspellingHint, readQueueStatus, readSchedulingQueues } from "../queues/queue-catalog.js";
-import { StoreClient } from "../store/store-client.js";
-import { answer, type Call, type StoreContext } from "./call.js";
-import { flagOf, optionalTextOf, textOf } from "./fields.js";
-import { ownQueueName } from "./queue-fields.js";
-import { jsonText, nameBytesMax, valueChars } from "./queue-pages.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { type Queue, queue } from "../../jobs/api/queue.ts";
+import type { ChangeAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { QueueSchedulesAnswer, SchedulingQueue } from "../queue-types.ts";
+import { misspellingHint, readQueueStatus, readSchedulingQueues } from "../queues/queue-catalog.ts";
+import { StoreClient } from "../store/store-client.ts";
+import { answer, type Call, type StoreContext } from "./call.ts";
+import { flagOf, optionalTextOf, textOf } from "./fields.ts";
+import { ownQueueName } from "./queue-fields.ts";
+import { jsonText, nameBytesMax, valueChars } from "./queue-pages.ts";
 
 const pageSchedules = 25;
 

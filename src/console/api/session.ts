@@ -1,7 +1,7 @@
-import type { LoginAnswer, SessionAnswer } from "../api-types.js";
-import type { Fields } from "../http/read-json.js";
-import type { CallContext } from "./call.js";
-import { textOf } from "./fields.js";
+import type { LoginAnswer, SessionAnswer } from "../api-types.ts";
+import type { Fields } from "../http/read-json.ts";
+import type { CallContext } from "./call.ts";
+import { textOf } from "./fields.ts";
 
 /** Returns the console level and the signed-in user. */
 export async function readSession(_: Fields, context: CallContext): Promise<SessionAnswer> {

@@ -1,7 +1,7 @@
-import type { Fields } from "../http/read-json.js";
-import type { CompactAnswer, SpaceAnswer } from "../space-api-types.js";
-import type { StoreContext } from "./call.js";
-import { base64, bytesOf, flagOf } from "./fields.js";
+import type { Fields } from "../http/read-json.ts";
+import type { CompactAnswer, SpaceAnswer } from "../space-api-types.ts";
+import type { StoreContext } from "./call.ts";
+import { base64, bytesOf, flagOf } from "./fields.ts";
 
 /** Returns the node's space, with the largest parts of the keys with `prefix` unless `totalsOnly`. */
 export async function readSpace(fields: Fields, context: StoreContext): Promise<SpaceAnswer> {

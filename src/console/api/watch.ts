@@ -1,14 +1,14 @@
-import { stringToKey } from "@d-engine/codec";
-import { realTime } from "@d-engine/core";
-import type { ChangeEntry, ChangesEvent } from "../api-types.js";
-import type { EventStream } from "../http/event-stream.js";
-import type { Fields } from "../http/read-json.js";
-import { refusalOf } from "../http/refusal.js";
-import { isInternal, surroundsInternal } from "../store/internal-keys.js";
-import type { Change, ChangeSink } from "../store/store.js";
-import type { StoreContext } from "./call.js";
-import { entryOf } from "./entries.js";
-import { base64, bytesOf, flagOf, integerOf } from "./fields.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { stringToKey } from "../../wire/codec/key-string.ts";
+import type { ChangeEntry, ChangesEvent } from "../api-types.ts";
+import type { EventStream } from "../http/event-stream.ts";
+import type { Fields } from "../http/read-json.ts";
+import { refusalOf } from "../http/refusal.ts";
+import { isInternal, surroundsInternal } from "../store/internal-keys.ts";
+import type { Change, ChangeSink } from "../store/store.ts";
+import type { StoreContext } from "./call.ts";
+import { entryOf } from "./entries.ts";
+import { base64, bytesOf, flagOf, integerOf } from "./fields.ts";
 
 /** Updates the page no faster than people can read, showing only the newest changes. */
 const flushEveryMs = 250;

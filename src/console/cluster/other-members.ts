@@ -1,6 +1,8 @@
-import { type ClusterAdmin, connectAdmin, type NodeReport } from "@d-engine/client";
-import { isEngineError, type RealTimer, realTime } from "@d-engine/core";
-import type { StartedKvNode } from "@d-engine/server";
+import { isEngineError } from "../../base/errors.ts";
+import { type RealTimer, realTime } from "../../base/timing/real-time.ts";
+import type { ClusterAdmin, NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import { connectAdmin } from "../../client/remote/admin/remote-admin.ts";
+import type { StartedKvNode } from "../../member/server/started-kv-node.ts";
 
 const everyMs = 1_000;
 const timeoutMs = 900;

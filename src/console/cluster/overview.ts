@@ -1,10 +1,12 @@
-import type { NodeReport } from "@d-engine/client";
-import type { MemoryQuota } from "@d-engine/kv";
-import { type LocalNodeStatus, reportOf, type StartedKvNode } from "@d-engine/server";
-import type { ClusterEvent, MemberEntry } from "../api-types.js";
-import type { EventStream } from "../http/event-stream.js";
-import { OtherMembers, type PollResult } from "./other-members.js";
-import { Sampler } from "./sampler.js";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { LocalNodeStatus } from "../../member/node/kv-node/local-node.ts";
+import { reportOf } from "../../member/server/admin/node-report.ts";
+import type { StartedKvNode } from "../../member/server/started-kv-node.ts";
+import type { MemoryQuota } from "../../store/kv/room/memory-quota.ts";
+import type { ClusterEvent, MemberEntry } from "../api-types.ts";
+import type { EventStream } from "../http/event-stream.ts";
+import { OtherMembers, type PollResult } from "./other-members.ts";
+import { Sampler } from "./sampler.ts";
 
 /** Streams node and cluster status to open pages once a second. Exposes no keys. */
 export class Overview {

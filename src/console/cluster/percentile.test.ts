@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { percentileBetween } from "./percentile.js";
+import { percentileBetween } from "./percentile.ts";
 
 /** Builds a histogram from the counts of the 1, 2 and 4 ms buckets and the overflow bucket. */
 function histogram(...counts: readonly [number, number, number, number]) {

@@ -1,4 +1,4 @@
-import type { NodeReading } from "@d-engine/server";
+import type { NodeReading } from "../../member/server/observability/observed-node.ts";
 
 type Histogram = NodeReading["latencies"]["sync"];
 

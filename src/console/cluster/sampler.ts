@@ -1,8 +1,9 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import { type RealTimer, realTime } from "@d-engine/core";
-import { type NodeReading, readNode, type StartedKvNode } from "@d-engine/server";
-import type { Sample } from "../api-types.js";
-import { percentileBetween } from "./percentile.js";
+import { type RealTimer, realTime } from "../../base/timing/real-time.ts";
+import { type NodeReading, readNode } from "../../member/server/observability/observed-node.ts";
+import type { StartedKvNode } from "../../member/server/started-kv-node.ts";
+import type { Sample } from "../api-types.ts";
+import { percentileBetween } from "./percentile.ts";
 
 const everyMs = 1_000;
 /**

@@ -1,10 +1,12 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient, leadOverMajority } from "@d-engine/client/internal";
-import { dateMsOf, recipePrefix, scopeOf } from "@d-engine/coordination/internal";
-import { readNewestWorker } from "@d-engine/jobs/internal";
-import type { AnyQueueStatus } from "../queue-types.js";
-import type { Problem } from "./health-types.js";
-import { spanText } from "./problems.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { leadOverMajority } from "../../client/api/member-clocks.ts";
+import { recipePrefix } from "../../coordination/recipe-keys.ts";
+import { dateMsOf, scopeOf } from "../../coordination/recipe-ports.ts";
+import { readNewestWorker } from "../../jobs/inspect/read-workers.ts";
+import type { AnyQueueStatus } from "../queue-types.ts";
+import type { Problem } from "./health-types.ts";
+import { spanText } from "./problems.ts";
 
 /** Clocks that are synchronized differ by far less. */
 const leadMsMax = 30_000;

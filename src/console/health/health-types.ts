@@ -1,5 +1,5 @@
-import type { NodeReport } from "@d-engine/client";
-import type { AnyQueueStatus } from "../queue-types.js";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { AnyQueueStatus } from "../queue-types.ts";
 
 /** Something that may need an operator. */
 export interface Problem {

@@ -1,8 +1,8 @@
-import type { EngineClient } from "@d-engine/client";
-import { recipePrefix } from "@d-engine/coordination/internal";
-import { type QueueTotals, readTotals } from "@d-engine/jobs/internal";
-import type { AnyQueueStatus, QueueList } from "../queue-types.js";
-import { QUEUES_LISTED, readQueueList } from "../queues/queue-catalog.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { recipePrefix } from "../../coordination/recipe-keys.ts";
+import { type QueueTotals, readTotals } from "../../jobs/history/stored-totals.ts";
+import type { AnyQueueStatus, QueueList } from "../queue-types.ts";
+import { QUEUES_LISTED, readQueueList } from "../queues/queue-catalog.ts";
 
 export interface MeasuredQueue extends AnyQueueStatus {
   readonly totals: QueueTotals;

@@ -1,11 +1,15 @@
 /* The rules that turn what was read into problems. */
-import type { MemberInfo, NodeReport } from "@d-engine/client";
-import type { LockInfo, ScheduleInfo } from "@d-engine/coordination";
-import type { Outage } from "@d-engine/coordination/internal";
-import { counted, isFailing, timeText } from "@d-engine/jobs/internal";
-import type { AnyQueueStatus } from "../queue-types.js";
-import type { Problem } from "./health-types.js";
-import type { MeasuredQueue } from "./measure-queues.js";
+
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { MemberInfo } from "../../client/api/client-types.ts";
+import type { Outage } from "../../coordination/internal/part-health.ts";
+import type { LockInfo } from "../../coordination/lock/list-locks.ts";
+import type { ScheduleInfo } from "../../coordination/schedule/read-schedules.ts";
+import { isFailing } from "../../jobs/history/failure-trend.ts";
+import { counted, timeText } from "../../jobs/inspect/reasons.ts";
+import type { AnyQueueStatus } from "../queue-types.ts";
+import type { Problem } from "./health-types.ts";
+import type { MeasuredQueue } from "./measure-queues.ts";
 
 /** A queue is stuck once a job has waited this long, or is known to have to. */
 const stuckMs = 60_000;

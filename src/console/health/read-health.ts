@@ -1,12 +1,18 @@
-import type { EngineClient, MemberInfo, NodeReport } from "@d-engine/client";
-import { AbstractKvClient, systemClock } from "@d-engine/client/internal";
-import { listLocks, listSchedules } from "@d-engine/coordination";
-import { dateMsOf, outagesOf, settlesWithin } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { LockDirectory } from "../store/read-processes.js";
-import { readClockProblems } from "./clock-problems.js";
-import type { Health, Problem } from "./health-types.js";
-import { measureQueues } from "./measure-queues.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { MemberInfo } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import { outagesOf } from "../../coordination/internal/part-health.ts";
+import { settlesWithin } from "../../coordination/internal/waiting.ts";
+import { listLocks } from "../../coordination/lock/list-locks.ts";
+import { dateMsOf } from "../../coordination/recipe-ports.ts";
+import { listSchedules } from "../../coordination/schedule/list-schedules.ts";
+import type { LockDirectory } from "../store/read-processes.ts";
+import { readClockProblems } from "./clock-problems.ts";
+import type { Health, Problem } from "./health-types.ts";
+import { measureQueues } from "./measure-queues.ts";
 import {
   contentionOf,
   failingProblems,
@@ -17,8 +23,8 @@ import {
   queueProblems,
   scheduleProblems,
   sentence,
-} from "./problems.js";
-import { readSettingProblems } from "./setting-problems.js";
+} from "./problems.ts";
+import { readSettingProblems } from "./setting-problems.ts";
 
 export interface HealthSource {
   /** `undefined` if the caller may see no keys. */

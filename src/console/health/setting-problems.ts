@@ -1,8 +1,9 @@
-import type { NodeReport } from "@d-engine/client";
-import { processOf } from "@d-engine/coordination/internal";
-import { errnoOf, listSharers, storageError } from "@d-engine/server/internal";
-import type { LockDirectory } from "../store/read-processes.js";
-import type { Problem } from "./health-types.js";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import { processOf } from "../../coordination/ownership/process-label.ts";
+import { listSharers } from "../../member/server/local/sharers.ts";
+import { errnoOf, storageError } from "../../store/storage/storage-errors.ts";
+import type { LockDirectory } from "../store/read-processes.ts";
+import type { Problem } from "./health-types.ts";
 
 /** Processes usually share their settings, so more of them would only repeat the problems. */
 const processesMax = 10;

@@ -1,5 +1,5 @@
 import type { ServerResponse } from "node:http";
-import type { HttpHeaders } from "./refusal.js";
+import type { HttpHeaders } from "./refusal.ts";
 
 /**
  * Security headers: the browser may load and run only our own files. Browsers that support Trusted

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { CallBudget } from "./call-budget.js";
+import { CallBudget } from "./call-budget.ts";
 
 describe("CallBudget", () => {
   it("allows a burst of 60 calls, then 20 per second", () => {

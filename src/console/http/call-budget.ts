@@ -1,4 +1,5 @@
-import { EngineError, TokenBucket } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
+import { TokenBucket } from "../../base/timing/token-bucket.ts";
 
 /** Token bucket: burst size and refill rate. */
 const callsMax = 60;

@@ -1,8 +1,8 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import type { Exchange } from "./exchange.js";
-import { HttpRefusal } from "./refusal.js";
+import type { Exchange } from "./exchange.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 /** A cross-origin page cannot send this header without a CORS preflight, which we never grant. */
 export const CONSOLE_HEADER = "x-d-engine-console";

@@ -1,8 +1,8 @@
 import { EventEmitter } from "node:events";
 import type { ServerResponse } from "node:http";
-import { realTime } from "@d-engine/core";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { EventStream } from "./event-stream.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { EventStream } from "./event-stream.ts";
 
 /** A fake response that either accepts writes or signals backpressure. */
 class Reader extends EventEmitter {

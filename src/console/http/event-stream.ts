@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
-import { type RealTimer, realTime } from "@d-engine/core";
-import { beginEvents } from "./answer.js";
+import { type RealTimer, realTime } from "../../base/timing/real-time.ts";
+import { beginEvents } from "./answer.ts";
 
 /**
  * Interval for keep-alive comments, which reveal dead connections. A client that reads nothing for

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
-import type { Reply } from "./answer.js";
-import type { EventStream } from "./event-stream.js";
-import type { Fields } from "./read-json.js";
+import type { Reply } from "./answer.ts";
+import type { EventStream } from "./event-stream.ts";
+import type { Fields } from "./read-json.ts";
 
 /** A request and the means to respond to it, from Node's servers or from a web `Request`. */
 export interface Exchange {

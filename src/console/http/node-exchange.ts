@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { EventStream } from "./event-stream.js";
-import type { Exchange } from "./exchange.js";
-import { parsedJson, readJson } from "./read-json.js";
+import { EventStream } from "./event-stream.ts";
+import type { Exchange } from "./exchange.ts";
+import { parsedJson, readJson } from "./read-json.ts";
 
 /** `parsed` is used if the request has already been read, as an application's parser does. */
 export function nodeExchange(

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { readJson } from "./read-json.js";
+import { readJson } from "./read-json.ts";
 
 const requestOf = (body: string) => [Buffer.from(body)];
 

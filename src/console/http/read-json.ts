@@ -1,5 +1,6 @@
-import { JsonScanner, LimitError } from "@d-engine/codec";
-import { HttpRefusal } from "./refusal.js";
+import { JsonScanner } from "../../wire/codec/json-scanner.ts";
+import { LimitError } from "../../wire/codec/request-limits.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 /** Maximum request body size, including the base64 value and the other fields. */
 const bodyBytesMax = 512 * 1024;

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { checkCall } from "./checks.js";
-import type { Exchange } from "./exchange.js";
-import { refusalOf } from "./refusal.js";
+import { EngineError } from "../../base/errors.ts";
+import { checkCall } from "./checks.ts";
+import type { Exchange } from "./exchange.ts";
+import { refusalOf } from "./refusal.ts";
 
 it("a refusal includes the headers that HTTP requires for its status code", () => {
   const refused = (): unknown => {

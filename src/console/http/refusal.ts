@@ -1,5 +1,5 @@
-import { EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import type { Refusal } from "../api-types.js";
+import { EngineError, type EngineErrorCode, isEngineError } from "../../base/errors.ts";
+import type { Refusal } from "../api-types.ts";
 
 export type HttpHeaders = Readonly<Record<string, string>>;
 

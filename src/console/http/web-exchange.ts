@@ -1,6 +1,6 @@
-import type { Exchange } from "./exchange.js";
-import { readJson } from "./read-json.js";
-import { HttpRefusal } from "./refusal.js";
+import type { Exchange } from "./exchange.ts";
+import { readJson } from "./read-json.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 /**
  * Adapts a web `Request`, which does not reveal whether its server is closing. `server.close()`

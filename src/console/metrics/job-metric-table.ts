@@ -1,13 +1,11 @@
-import {
-  DURATION_BOUNDS_MS,
-  type Durations,
-  type MeasuredSchedule,
-  RUN_OUTCOMES,
-} from "@d-engine/coordination/internal";
-import { ATTEMPT_OUTCOMES, isFailing } from "@d-engine/jobs/internal";
-import type { GaugeReading } from "@d-engine/server";
-import type { MeasuredQueue } from "../health/measure-queues.js";
-import type { QueueKind } from "../queue-types.js";
+import { DURATION_BOUNDS_MS, type Durations } from "../../coordination/internal/durations.ts";
+import type { MeasuredSchedule } from "../../coordination/schedule/measure-schedules.ts";
+import { RUN_OUTCOMES } from "../../coordination/schedule/run-totals.ts";
+import { isFailing } from "../../jobs/history/failure-trend.ts";
+import { ATTEMPT_OUTCOMES } from "../../jobs/history/stored-totals.ts";
+import type { GaugeReading } from "../../member/server/observability/metric-row.ts";
+import type { MeasuredQueue } from "../health/measure-queues.ts";
+import type { QueueKind } from "../queue-types.ts";
 
 export interface JobsReading {
   readonly queues: readonly MeasuredQueue[];

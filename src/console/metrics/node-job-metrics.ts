@@ -1,11 +1,14 @@
-import type { KvQuery, SelectiveRangeQuery } from "@d-engine/codec";
-import { invariant, realTime } from "@d-engine/core";
-import { readRange } from "@d-engine/kv";
-import { selectRange } from "@d-engine/kv/internal";
-import type { GaugeReading, Logger, StartedKvNode } from "@d-engine/server";
-import type { ClientStore, ResultOf } from "../store/store.js";
-import { StoreClient } from "../store/store-client.js";
-import { readJobMetrics } from "./read-job-metrics.js";
+import { invariant } from "../../base/invariant.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { GaugeReading } from "../../member/server/observability/metric-row.ts";
+import type { StartedKvNode } from "../../member/server/started-kv-node.ts";
+import { readRange } from "../../store/kv/query/read-range.ts";
+import { selectRange } from "../../store/kv/query/select-range.ts";
+import type { KvQuery, SelectiveRangeQuery } from "../../wire/codec/kv-command.ts";
+import type { ClientStore, ResultOf } from "../store/store.ts";
+import { StoreClient } from "../store/store-client.ts";
+import { readJobMetrics } from "./read-job-metrics.ts";
 
 const rangeBytesMax = 1024 * 1024;
 /** A scrape yields the event loop after a few milliseconds of work, measured in returned keys. */

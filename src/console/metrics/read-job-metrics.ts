@@ -1,9 +1,10 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { dateMsOf, measureSchedules } from "@d-engine/coordination/internal";
-import type { GaugeReading } from "@d-engine/server";
-import { measureQueues } from "../health/measure-queues.js";
-import { JOB_METRICS } from "./job-metric-table.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { dateMsOf } from "../../coordination/recipe-ports.ts";
+import { measureSchedules } from "../../coordination/schedule/measure-schedules.ts";
+import type { GaugeReading } from "../../member/server/observability/metric-row.ts";
+import { measureQueues } from "../health/measure-queues.ts";
+import { JOB_METRICS } from "./job-metric-table.ts";
 
 /** Bounds the cost of a scrape, and the number of time series. */
 const schedulesMax = 100;

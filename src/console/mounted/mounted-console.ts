@@ -1,16 +1,16 @@
-import { EngineError } from "@d-engine/core";
-import type { Logger } from "@d-engine/server";
-import type { Call } from "../api/call.js";
-import type { ClientContext } from "../api/client-calls.js";
-import { textReply } from "../http/answer.js";
-import { checkOrigin } from "../http/checks.js";
-import type { Exchange } from "../http/exchange.js";
-import { nodeExchange } from "../http/node-exchange.js";
-import { webExchange } from "../http/web-exchange.js";
-import type { Guard } from "../site.js";
-import type { MountedStore } from "./mounted-store.js";
-import { limitStream, releaseIfClosing } from "./release-connection.js";
-import { below, unwrapRequest } from "./unwrap-request.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import type { Call } from "../api/call.ts";
+import type { ClientContext } from "../api/client-calls.ts";
+import { textReply } from "../http/answer.ts";
+import { checkOrigin } from "../http/checks.ts";
+import type { Exchange } from "../http/exchange.ts";
+import { nodeExchange } from "../http/node-exchange.ts";
+import { webExchange } from "../http/web-exchange.ts";
+import type { Guard } from "../site.ts";
+import type { MountedStore } from "./mounted-store.ts";
+import { limitStream, releaseIfClosing } from "./release-connection.ts";
+import { below, unwrapRequest } from "./unwrap-request.ts";
 
 export interface MountedConsoleOptions<Given> {
   /** Called for each request, so that a console that is not used touches nothing. */

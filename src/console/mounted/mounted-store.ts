@@ -1,12 +1,12 @@
-import type { ClusterAdmin } from "@d-engine/client";
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { StoreContext } from "../api/call.js";
-import { type ClientContext, clientCallsOf } from "../api/client-calls.js";
-import { loadPageFiles } from "../assets.js";
-import { Site } from "../site.js";
-import { clientStore } from "../store/client-store.js";
-import { type LockDirectory, readProcesses } from "../store/read-processes.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { ClusterAdmin } from "../../client/api/admin/cluster-admin.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { StoreContext } from "../api/call.ts";
+import { type ClientContext, clientCallsOf } from "../api/client-calls.ts";
+import { loadPageFiles } from "../assets.ts";
+import { Site } from "../site.ts";
+import { clientStore } from "../store/client-store.ts";
+import { type LockDirectory, readProcesses } from "../store/read-processes.ts";
 
 export interface StoreAccess {
   readonly client: AbstractKvClient;

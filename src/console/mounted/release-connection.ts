@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Server } from "node:net";
-import { realTime } from "@d-engine/core";
-import type { EventStream } from "../http/event-stream.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { EventStream } from "../http/event-stream.ts";
 
 /**
  * `server.close()` waits for every request, and an open page always has one. Node.js has no event

@@ -1,5 +1,5 @@
 /* The page runs this code too, so it may import only types. */
-import type { OutputEntry } from "../queue-types.js";
+import type { OutputEntry } from "../queue-types.ts";
 
 const entriesMax = 10_000;
 const charsMax = 200_000;

@@ -1,16 +1,13 @@
-import { inspectQueue } from "@d-engine/adapters/bullmq";
-import type { EngineClient } from "@d-engine/client";
-import { nearest } from "@d-engine/client/internal";
-import { recipePrefix, recipesRoot } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { queue } from "@d-engine/jobs";
-import {
-  countSchedules,
-  type FullInspector,
-  type InspectedState,
-  queueNames,
-  WORKERS,
-} from "@d-engine/jobs/internal";
+import { inspectQueue } from "../../adapters/bullmq/inspect/inspect-queue.ts";
+import { isEngineError } from "../../base/errors.ts";
+import { nearest } from "../../client/api/arguments/nearest.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { recipePrefix, recipesRoot } from "../../coordination/recipe-keys.ts";
+import { queue } from "../../jobs/api/queue.ts";
+import { WORKERS } from "../../jobs/core/presence.ts";
+import type { FullInspector, InspectedState } from "../../jobs/inspect/queue-inspector.ts";
+import { queueNames } from "../../jobs/store/queue-names.ts";
+import { countSchedules } from "../../jobs/store/read-queues.ts";
 import type {
   AnyQueueStatus,
   Explained,
@@ -18,7 +15,7 @@ import type {
   QueueList,
   QueueRef,
   SchedulingQueue,
-} from "../queue-types.js";
+} from "../queue-types.ts";
 
 export const QUEUE_STATES = {
   jobs: ["waiting", "delayed", "active", "completed", "failed"],

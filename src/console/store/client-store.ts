@@ -1,7 +1,10 @@
-import type { Watch, WatchEvent } from "@d-engine/client";
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { encodeKvWrite, type KvQuery, keyToString, Slab } from "@d-engine/codec";
-import type { Change, ChangeSink, ResultOf, Store } from "./store.js";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { Watch, WatchEvent } from "../../client/api/watch-types.ts";
+import { keyToString } from "../../wire/codec/key-string.ts";
+import type { KvQuery } from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import type { Change, ChangeSink, ResultOf, Store } from "./store.ts";
 
 /** Uses the store through a client, with that client's rights. `explain` may replace an error. */
 export function clientStore(

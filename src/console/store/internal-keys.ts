@@ -1,6 +1,7 @@
-import { afterPrefix, compareBytes } from "@d-engine/client/internal";
-import { type KeySpan, keyToString, stringToKey } from "@d-engine/codec";
-import { recipesRoot } from "@d-engine/coordination/internal";
+import { afterPrefix, compareBytes } from "../../client/api/key-selection.ts";
+import { recipesRoot } from "../../coordination/recipe-keys.ts";
+import { keyToString, stringToKey } from "../../wire/codec/key-string.ts";
+import type { KeySpan } from "../../wire/codec/kv-command.ts";
 
 /** The keys in which locks, schedules and the other recipes keep their state. */
 export const INTERNAL_SPAN = {

@@ -1,10 +1,18 @@
-import { type KvWriteOutcome, spanOf } from "@d-engine/client/internal";
-import { encodeKvWrite, type KvQuery, Slab, stringToKey } from "@d-engine/codec";
-import { realTime } from "@d-engine/core";
-import { type KvEvent, recordValue, visibleLease } from "@d-engine/kv";
-import type { Actor, LocalWatch, StartedKvNode } from "@d-engine/server";
-import { callerLink } from "@d-engine/server/internal";
-import type { Change, ChangeSink, ResultOf, Store } from "./store.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { spanOf } from "../../client/api/key-selection.ts";
+import type { KvWriteOutcome } from "../../client/api/kv/kv-port.ts";
+import type { LocalWatch } from "../../member/node/watch/local-watch.ts";
+import type { Actor } from "../../member/server/admin/embedded-admin.ts";
+import { callerLink } from "../../member/server/node-client.ts";
+import type { StartedKvNode } from "../../member/server/started-kv-node.ts";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import { visibleLease } from "../../store/kv/leases/lease.ts";
+import { recordValue } from "../../store/kv/records/record.ts";
+import { stringToKey } from "../../wire/codec/key-string.ts";
+import type { KvQuery } from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import type { Change, ChangeSink, ResultOf, Store } from "./store.ts";
 
 /** Bytes of events to take per event-loop iteration. */
 const sliceBytes = 256 * 1024;

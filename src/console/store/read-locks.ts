@@ -1,8 +1,13 @@
-import type { LockEntry, LockInfo } from "@d-engine/coordination";
-import { LOCK_KINDS, readLockQueues, withLeases } from "@d-engine/coordination/internal";
-import type { LocksAnswer, PlaceEntry, QueueEntry } from "../api-types.js";
-import type { ClientStore } from "./store.js";
-import { StoreClient } from "./store-client.js";
+import {
+  LOCK_KINDS,
+  type LockEntry,
+  type LockInfo,
+  readLockQueues,
+  withLeases,
+} from "../../coordination/lock/list-locks.ts";
+import type { LocksAnswer, PlaceEntry, QueueEntry } from "../api-types.ts";
+import type { ClientStore } from "./store.ts";
+import { StoreClient } from "./store-client.ts";
 
 const queuesMax = 100;
 /** Maximum number of holders and waiters listed per queue. */

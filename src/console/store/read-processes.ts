@@ -1,7 +1,8 @@
-import { processLabel, processOf } from "@d-engine/coordination/internal";
-import { type LocalSystem, lockHolder } from "@d-engine/server";
-import { awaitHolderResponse, listSharers } from "@d-engine/server/internal";
-import type { ProcessEntry, ProcessesAnswer, SharerEntry } from "../api-types.js";
+import { processLabel, processOf } from "../../coordination/ownership/process-label.ts";
+import { listSharers } from "../../member/server/local/sharers.ts";
+import type { LocalSystem } from "../../store/storage/node/local-system.ts";
+import { awaitHolderResponse, lockHolder } from "../../store/storage/node/lock-holder.ts";
+import type { ProcessEntry, ProcessesAnswer, SharerEntry } from "../api-types.ts";
 
 const processesMax = 1_000;
 /** How long the host has to respond on its lock socket. */

@@ -1,7 +1,7 @@
-import { listSchedules } from "@d-engine/coordination";
-import type { SchedulesAnswer } from "../api-types.js";
-import type { ClientStore } from "./store.js";
-import { StoreClient } from "./store-client.js";
+import { listSchedules } from "../../coordination/schedule/list-schedules.ts";
+import type { SchedulesAnswer } from "../api-types.ts";
+import type { ClientStore } from "./store.ts";
+import { StoreClient } from "./store-client.ts";
 
 /** Lists the status of each schedule whose name starts with `prefix`, sorted by name. */
 export async function readScheduleList(

@@ -1,6 +1,8 @@
-import type { ClientSession, SessionOptions } from "@d-engine/client";
-import { PrimaryClient, systemClock } from "@d-engine/client/internal";
-import type { ClientStore } from "./store.js";
+import type { ClientSession } from "../../client/api/sessions/client-session.ts";
+import { PrimaryClient } from "../../client/api/sessions/primary-client.ts";
+import type { SessionOptions } from "../../client/api/sessions/session-options.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import type { ClientStore } from "./store.ts";
 
 /**
  * Lets recipes such as `queue` run on a store, with the rights of the store's caller. It can read,

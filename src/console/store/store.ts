@@ -1,5 +1,11 @@
-import type { KvWriteOutcome } from "@d-engine/client/internal";
-import type { KeySpan, KvCommand, KvPair, KvQuery, KvQueryResult } from "@d-engine/codec";
+import type { KvWriteOutcome } from "../../client/api/kv/kv-port.ts";
+import type {
+  KeySpan,
+  KvCommand,
+  KvPair,
+  KvQuery,
+  KvQueryResult,
+} from "../../wire/codec/kv-command.ts";
 
 export type ResultOf<Query extends KvQuery> = Extract<
   KvQueryResult,

@@ -1,4 +1,4 @@
-import type { Refusal } from "../src/api-types.js";
+import type { Refusal } from "../api-types.ts";
 
 /** An error response from the node; `code` is an `EngineError` code. */
 export class ApiError extends Error {

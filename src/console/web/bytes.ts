@@ -1,5 +1,5 @@
-import { escaped, nameLabel, needsEscapes, oneLine, revealedJson } from "./escapes.js";
-import { indentJson } from "./indent-json.js";
+import { escaped, nameLabel, needsEscapes, oneLine, revealedJson } from "./escapes.ts";
+import { indentJson } from "./indent-json.ts";
 
 export type ValueForm = "text" | "json" | "hex";
 

@@ -1,5 +1,5 @@
 import type UPlot from "uplot/dist/uPlot.js";
-import { element, update } from "./element.js";
+import { element, update } from "./element.ts";
 
 declare const uPlot: typeof UPlot;
 

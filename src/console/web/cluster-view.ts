@@ -1,13 +1,13 @@
-import type { ClusterEvent, MemberEntry, Sample } from "../src/api-types.js";
-import { call } from "./api.js";
-import { Charts } from "./charts.js";
-import { confirmed } from "./confirm.js";
-import { button, element, tile, update } from "./element.js";
-import { bytes, count, counted, duration, roughly } from "./format.js";
-import { drawLinks } from "./links.js";
-import { summarizeMember } from "./member-summary.js";
-import { NODE_CHARTS } from "./node-charts.js";
-import type { Page, View } from "./page.js";
+import type { ClusterEvent, MemberEntry, Sample } from "../api-types.ts";
+import { call } from "./api.ts";
+import { Charts } from "./charts.ts";
+import { confirmed } from "./confirm.ts";
+import { button, element, tile, update } from "./element.ts";
+import { bytes, count, counted, duration, roughly } from "./format.ts";
+import { drawLinks } from "./links.ts";
+import { summarizeMember } from "./member-summary.ts";
+import { NODE_CHARTS } from "./node-charts.ts";
+import type { Page, View } from "./page.ts";
 
 /** Shows the members with their roles and lag, and the serving node's metrics. */
 export function clusterView(page: Page): View {

@@ -1,4 +1,4 @@
-import { button, element } from "./element.js";
+import { button, element } from "./element.ts";
 
 export interface Question {
   readonly title: string;

@@ -1,4 +1,4 @@
-import { revealed } from "./escapes.js";
+import { revealed } from "./escapes.ts";
 
 export type Child = Node | string | undefined | false;
 type Attributes = Readonly<Record<string, string | boolean | undefined>>;

@@ -1,4 +1,4 @@
-import { send } from "./api.js";
+import { send } from "./api.ts";
 
 export type Listeners = Readonly<Record<string, (data: never) => void>>;
 

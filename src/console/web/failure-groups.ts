@@ -1,13 +1,13 @@
-import type { AnyQueueStatus, FailureRow, FailuresAnswer, QueueRef } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { button, type Child, element, note, table, update } from "./element.js";
-import { oneLine } from "./escapes.js";
-import { count, counted, relative, time } from "./format.js";
-import type { JobActions } from "./job-actions.js";
-import { mayHaveFailures } from "./job-kinds.js";
-import type { Page } from "./page.js";
-import { pollingView } from "./polling.js";
-import { queueHref, stepName } from "./queue-links.js";
+import type { AnyQueueStatus, FailureRow, FailuresAnswer, QueueRef } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { button, type Child, element, note, table, update } from "./element.ts";
+import { oneLine } from "./escapes.ts";
+import { count, counted, relative, time } from "./format.ts";
+import type { JobActions } from "./job-actions.ts";
+import { mayHaveFailures } from "./job-kinds.ts";
+import type { Page } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { queueHref, stepName } from "./queue-links.ts";
 
 const everyMs = 5_000;
 const groupsShown = 6;

@@ -1,4 +1,4 @@
-import type { ChangeAnswer } from "../src/api-types.js";
+import type { ChangeAnswer } from "../api-types.ts";
 import type {
   AnyQueueStatus,
   CountAnswer,
@@ -8,15 +8,15 @@ import type {
   JobRow,
   QueueRef,
   StepRow,
-} from "../src/queue-types.js";
-import { call } from "./api.js";
-import { confirmed, type Question } from "./confirm.js";
-import { button, type Child } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { counted } from "./format.js";
-import { askForMessage, askForSignal, askForSteps } from "./job-forms.js";
-import { kindCountText, kindsIn } from "./job-kinds.js";
-import type { Page } from "./page.js";
+} from "../queue-types.ts";
+import { call } from "./api.ts";
+import { confirmed, type Question } from "./confirm.ts";
+import { button, type Child } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { counted } from "./format.ts";
+import { askForMessage, askForSignal, askForSteps } from "./job-forms.ts";
+import { kindCountText, kindsIn } from "./job-kinds.ts";
+import type { Page } from "./page.ts";
 
 /** A change to one job, or to all in a state. */
 interface Action {

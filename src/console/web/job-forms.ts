@@ -1,9 +1,9 @@
 /* The dialogs that ask for more than a confirmation. Each resolves to `undefined` if it is dismissed. */
-import type { StepRow } from "../src/queue-types.js";
-import { confirmed } from "./confirm.js";
-import { element } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { stateBadge, stepName } from "./queue-links.js";
+import type { StepRow } from "../queue-types.ts";
+import { confirmed } from "./confirm.ts";
+import { element } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { stateBadge, stepName } from "./queue-links.ts";
 
 export async function askForSignal(id: string, awaited: string) {
   const name = element("input", { required: true });

@@ -1,5 +1,5 @@
-import type { AnyQueueStatus, InspectedState, JobKind, JobRow } from "../src/queue-types.js";
-import { count } from "./format.js";
+import type { AnyQueueStatus, InspectedState, JobKind, JobRow } from "../queue-types.ts";
+import { count } from "./format.ts";
 
 /** Returns the lists that the pages make of a state. */
 export function kindsIn(state: InspectedState): JobKind[] {

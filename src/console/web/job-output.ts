@@ -1,13 +1,13 @@
-import type { OutputAnswer, OutputEntry, QueueRef } from "../src/queue-types.js";
-import { outputTail } from "../src/queues/output-tail.js";
-import { call } from "./api.js";
-import { element, note, update } from "./element.js";
-import { time } from "./format.js";
-import type { Job } from "./job-timeline.js";
-import { type Passage, passagesOf, passageText } from "./output-passages.js";
-import type { Page } from "./page.js";
-import { isLasting, type PollingView, pollingView } from "./polling.js";
-import { stepName } from "./queue-links.js";
+import type { OutputAnswer, OutputEntry, QueueRef } from "../queue-types.ts";
+import { outputTail } from "../queues/output-tail.ts";
+import { call } from "./api.ts";
+import { element, note, update } from "./element.ts";
+import { time } from "./format.ts";
+import type { Job } from "./job-timeline.ts";
+import { type Passage, passagesOf, passageText } from "./output-passages.ts";
+import type { Page } from "./page.ts";
+import { isLasting, type PollingView, pollingView } from "./polling.ts";
+import { stepName } from "./queue-links.ts";
 
 const everyMs = 400;
 const passagesShown = 200;

@@ -1,11 +1,11 @@
-import type { JobRow, QueueRef, SearchAnswer } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { button, element, note, table, update } from "./element.js";
-import { count, counted } from "./format.js";
-import { stateName } from "./job-kinds.js";
-import { jsonCode } from "./job-table.js";
-import type { Page } from "./page.js";
-import { errorText, jobLink, stateBadge } from "./queue-links.js";
+import type { JobRow, QueueRef, SearchAnswer } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { button, element, note, table, update } from "./element.ts";
+import { count, counted } from "./format.ts";
+import { stateName } from "./job-kinds.ts";
+import { jsonCode } from "./job-table.ts";
+import type { Page } from "./page.ts";
+import { errorText, jobLink, stateBadge } from "./queue-links.ts";
 
 const matchesKept = 500;
 

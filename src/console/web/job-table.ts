@@ -5,13 +5,13 @@ import type {
   JobRows,
   JsonText,
   QueueRef,
-} from "../src/queue-types.js";
-import { type Child, element, note, table } from "./element.js";
-import { nameLabel, revealedJson } from "./escapes.js";
-import { count, duration, relative, time } from "./format.js";
-import type { JobActions } from "./job-actions.js";
-import { kindCountText, kindName } from "./job-kinds.js";
-import { processLabel } from "./process-label.js";
+} from "../queue-types.ts";
+import { type Child, element, note, table } from "./element.ts";
+import { nameLabel, revealedJson } from "./escapes.ts";
+import { count, duration, relative, time } from "./format.ts";
+import type { JobActions } from "./job-actions.ts";
+import { kindCountText, kindName } from "./job-kinds.ts";
+import { processLabel } from "./process-label.ts";
 import {
   errorText,
   groupLink,
@@ -21,7 +21,7 @@ import {
   type Selection,
   scheduleLink,
   stepName,
-} from "./queue-links.js";
+} from "./queue-links.ts";
 
 /** The time and the remark that matter most for the jobs in a state. */
 const COLUMNS: Readonly<

@@ -1,11 +1,11 @@
-import type { JobAnswer, QueueRef, StepRow } from "../src/queue-types.js";
-import { type Child, element, note, table } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { count, counted, duration, time } from "./format.js";
-import { stateName } from "./job-kinds.js";
-import { jsonCode } from "./job-table.js";
-import { errorText, jobLink, stateBadge } from "./queue-links.js";
-import { timeAxis } from "./time-axis.js";
+import type { JobAnswer, QueueRef, StepRow } from "../queue-types.ts";
+import { type Child, element, note, table } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { count, counted, duration, time } from "./format.ts";
+import { stateName } from "./job-kinds.ts";
+import { jsonCode } from "./job-table.ts";
+import { errorText, jobLink, stateBadge } from "./queue-links.ts";
+import { timeAxis } from "./time-axis.ts";
 
 export type Job = NonNullable<JobAnswer["job"]>;
 

@@ -1,16 +1,16 @@
-import type { AttemptInfo, JobAnswer, JsonText, QueueRef } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { type Child, element, emptyState, facts, note, update } from "./element.js";
-import { nameLabel, oneLine, revealedJson } from "./escapes.js";
-import { count, duration, relative, time } from "./format.js";
-import { indentJson } from "./indent-json.js";
-import { JobActions } from "./job-actions.js";
-import { stateName } from "./job-kinds.js";
-import { JobOutput } from "./job-output.js";
-import { type Job, timeline } from "./job-timeline.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { processLabel } from "./process-label.js";
+import type { AttemptInfo, JobAnswer, JsonText, QueueRef } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { type Child, element, emptyState, facts, note, update } from "./element.ts";
+import { nameLabel, oneLine, revealedJson } from "./escapes.ts";
+import { count, duration, relative, time } from "./format.ts";
+import { indentJson } from "./indent-json.ts";
+import { JobActions } from "./job-actions.ts";
+import { stateName } from "./job-kinds.ts";
+import { JobOutput } from "./job-output.ts";
+import { type Job, timeline } from "./job-timeline.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { processLabel } from "./process-label.ts";
 import {
   groupLink,
   jobLink,
@@ -20,7 +20,7 @@ import {
   scheduleLink,
   stateBadge,
   stepName,
-} from "./queue-links.js";
+} from "./queue-links.ts";
 
 /** Shows all that is known about one job. */
 export function jobView(page: Page, queue: QueueRef, id: string): View {

@@ -1,5 +1,5 @@
-import { decoded, fromBase64, keyLabel, textToBase64 } from "./bytes.js";
-import { element } from "./element.js";
+import { decoded, fromBase64, keyLabel, textToBase64 } from "./bytes.ts";
+import { element } from "./element.ts";
 
 /** Names a key or prefix in a URL: as text, or as base64 under `NAME64` if it is binary. */
 export function keyParam(name: string, key: string | undefined): Readonly<Record<string, string>> {

@@ -1,6 +1,6 @@
-import type { ChangeEntry, KeyAnswer, KeyEntry } from "../src/api-types.js";
-import type { ExpiringKeyAnswer } from "../src/space-api-types.js";
-import { call } from "./api.js";
+import type { ChangeEntry, KeyAnswer, KeyEntry } from "../api-types.ts";
+import type { ExpiringKeyAnswer } from "../space-api-types.ts";
+import { call } from "./api.ts";
 import {
   asHex,
   asJson,
@@ -11,12 +11,12 @@ import {
   keyLabel,
   textToBase64,
   type ValueForm,
-} from "./bytes.js";
-import { confirmed } from "./confirm.js";
-import { button, element, update } from "./element.js";
-import { escaped, needsEscapes, unescaped } from "./escapes.js";
-import { bytes, count, duration, time } from "./format.js";
-import type { Page } from "./page.js";
+} from "./bytes.ts";
+import { confirmed } from "./confirm.ts";
+import { button, element, update } from "./element.ts";
+import { escaped, needsEscapes, unescaped } from "./escapes.ts";
+import { bytes, count, duration, time } from "./format.ts";
+import type { Page } from "./page.ts";
 
 const FORMS: readonly (readonly [ValueForm, string])[] = [
   ["text", "Text"],

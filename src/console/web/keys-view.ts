@@ -1,15 +1,15 @@
-import type { ChangesEvent } from "../src/api-types.js";
-import type { FolderAnswer } from "../src/space-api-types.js";
-import { call } from "./api.js";
-import { decoded, fromBase64, keyLabel, previewOf, textToBase64 } from "./bytes.js";
-import { button, element, emptyState, table, update } from "./element.js";
-import { readEvents } from "./event-source.js";
-import { bytes, count, counted, duration } from "./format.js";
-import { breadcrumbs, folderOf, keyOfParam, keyParam } from "./key-links.js";
-import { KeyPanel } from "./key-panel.js";
-import type { Page, View } from "./page.js";
-import { isLasting, pauseMs } from "./polling.js";
-import { hrefOf } from "./route.js";
+import type { ChangesEvent } from "../api-types.ts";
+import type { FolderAnswer } from "../space-api-types.ts";
+import { call } from "./api.ts";
+import { decoded, fromBase64, keyLabel, previewOf, textToBase64 } from "./bytes.ts";
+import { button, element, emptyState, table, update } from "./element.ts";
+import { readEvents } from "./event-source.ts";
+import { bytes, count, counted, duration } from "./format.ts";
+import { breadcrumbs, folderOf, keyOfParam, keyParam } from "./key-links.ts";
+import { KeyPanel } from "./key-panel.ts";
+import type { Page, View } from "./page.ts";
+import { isLasting, pauseMs } from "./polling.ts";
+import { hrefOf } from "./route.ts";
 
 type Entry = FolderAnswer["entries"][number];
 

@@ -1,11 +1,11 @@
-import type { LeaseEntry, LeasesAnswer } from "../src/api-types.js";
-import { call } from "./api.js";
-import { keyLabel } from "./bytes.js";
-import { confirmed } from "./confirm.js";
-import { button, element, emptyState, table, update } from "./element.js";
-import { count, counted, duration } from "./format.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
+import type { LeaseEntry, LeasesAnswer } from "../api-types.ts";
+import { call } from "./api.ts";
+import { keyLabel } from "./bytes.ts";
+import { confirmed } from "./confirm.ts";
+import { button, element, emptyState, table, update } from "./element.ts";
+import { count, counted, duration } from "./format.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
 
 /** Lists client leases with their remaining time and attached keys. */
 export function leasesView(page: Page): View {

@@ -1,5 +1,5 @@
-import type { ClusterEvent, Sample } from "../src/api-types.js";
-import { readEvents } from "./event-source.js";
+import type { ClusterEvent, Sample } from "../api-types.ts";
+import { readEvents } from "./event-source.ts";
 
 const samplesKept = 600;
 const retryMs = 2_000;

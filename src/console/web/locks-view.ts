@@ -1,13 +1,13 @@
-import type { ChangeAnswer, LocksAnswer, PlaceEntry, QueueEntry } from "../src/api-types.js";
-import { call } from "./api.js";
-import { previewOf } from "./bytes.js";
-import { confirmed } from "./confirm.js";
-import { button, element, emptyState, table, update } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { count, counted, duration, time } from "./format.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { processLabel } from "./process-label.js";
+import type { ChangeAnswer, LocksAnswer, PlaceEntry, QueueEntry } from "../api-types.ts";
+import { call } from "./api.ts";
+import { previewOf } from "./bytes.ts";
+import { confirmed } from "./confirm.ts";
+import { button, element, emptyState, table, update } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { count, counted, duration, time } from "./format.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { processLabel } from "./process-label.ts";
 
 /** Lists the holders and waiters of each queue, in queue order. */
 export function locksView(page: Page): View {

@@ -1,7 +1,7 @@
-import type { LoginAnswer } from "../src/api-types.js";
-import { ApiError, call, NoAnswer, token } from "./api.js";
-import { element, emptyState, update } from "./element.js";
-import type { View } from "./page.js";
+import type { LoginAnswer } from "../api-types.ts";
+import { ApiError, call, NoAnswer, token } from "./api.ts";
+import { element, emptyState, update } from "./element.ts";
+import type { View } from "./page.ts";
 
 export interface LoginView extends View {
   /** Shows why a login is needed, unless the form already shows a message. */

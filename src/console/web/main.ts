@@ -1,21 +1,21 @@
-import type { SessionAnswer } from "../src/api-types.js";
-import { ApiError, call, isLoggedOut, LOGGED_OUT, NoAnswer, takeUrlToken, token } from "./api.js";
-import { clusterView } from "./cluster-view.js";
-import { button, byId, element, update } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { duration } from "./format.js";
-import { keysView } from "./keys-view.js";
-import { leasesView } from "./leases-view.js";
-import { Live } from "./live.js";
-import { locksView } from "./locks-view.js";
-import { closedState, type LoginView, loginView } from "./login.js";
-import { overviewView } from "./overview-view.js";
-import type { Page, View } from "./page.js";
-import { processesView } from "./processes-view.js";
-import { queuesView } from "./queues-view.js";
-import { currentRoute, type Route } from "./route.js";
-import { schedulesView } from "./schedules-view.js";
-import { storageView } from "./storage-view.js";
+import type { SessionAnswer } from "../api-types.ts";
+import { ApiError, call, isLoggedOut, LOGGED_OUT, NoAnswer, takeUrlToken, token } from "./api.ts";
+import { clusterView } from "./cluster-view.ts";
+import { button, byId, element, update } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { duration } from "./format.ts";
+import { keysView } from "./keys-view.ts";
+import { leasesView } from "./leases-view.ts";
+import { Live } from "./live.ts";
+import { locksView } from "./locks-view.ts";
+import { closedState, type LoginView, loginView } from "./login.ts";
+import { overviewView } from "./overview-view.ts";
+import type { Page, View } from "./page.ts";
+import { processesView } from "./processes-view.ts";
+import { queuesView } from "./queues-view.ts";
+import { currentRoute, type Route } from "./route.ts";
+import { schedulesView } from "./schedules-view.ts";
+import { storageView } from "./storage-view.ts";
 
 const VIEWS = {
   overview: { title: "Overview", open: overviewView, hasKeys: false },

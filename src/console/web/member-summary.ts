@@ -1,5 +1,5 @@
-import type { MemberEntry } from "../src/api-types.js";
-import { count, duration } from "./format.js";
+import type { MemberEntry } from "../api-types.ts";
+import { count, duration } from "./format.ts";
 
 export type Tone = "leads" | "fine" | "behind" | "gone";
 

@@ -1,6 +1,6 @@
-import type { Sample } from "../src/api-types.js";
-import type { ChartSpec } from "./charts.js";
-import { bytes, count, duration, roughly } from "./format.js";
+import type { Sample } from "../api-types.ts";
+import type { ChartSpec } from "./charts.ts";
+import { bytes, count, duration, roughly } from "./format.ts";
 
 export const NODE_CHARTS: readonly ChartSpec<Sample>[] = [
   {

@@ -1,4 +1,4 @@
-import type { OutputEntry } from "../src/queue-types.js";
+import type { OutputEntry } from "../queue-types.ts";
 
 /** The values that one run of a step has emitted, or a single restart or gap. */
 export interface Passage {

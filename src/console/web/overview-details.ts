@@ -1,11 +1,11 @@
-import type { AnyQueueStatus, FailuresAnswer, QueueAnswer } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { type Child, element } from "./element.js";
-import { causeLink, scanNote } from "./failure-groups.js";
-import { count, counted, duration } from "./format.js";
-import type { Page } from "./page.js";
-import { pollingView } from "./polling.js";
-import { jobLink, queueHref, queueLink, stepName } from "./queue-links.js";
+import type { AnyQueueStatus, FailuresAnswer, QueueAnswer } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { type Child, element } from "./element.ts";
+import { causeLink, scanNote } from "./failure-groups.ts";
+import { count, counted, duration } from "./format.ts";
+import type { Page } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { jobLink, queueHref, queueLink, stepName } from "./queue-links.ts";
 
 const everyMs = 10_000;
 /** Each kind of detail is read for this many queues. The others get a link. */

@@ -1,6 +1,6 @@
-import type { SessionAnswer } from "../src/api-types.js";
-import type { Live } from "./live.js";
-import type { Route } from "./route.js";
+import type { SessionAnswer } from "../api-types.ts";
+import type { Live } from "./live.ts";
+import type { Route } from "./route.ts";
 
 /** The page services that are available to views. */
 export interface Page {

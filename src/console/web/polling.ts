@@ -1,6 +1,6 @@
-import { ApiError } from "./api.js";
-import { element, emptyState, update } from "./element.js";
-import type { Page, View } from "./page.js";
+import { ApiError } from "./api.ts";
+import { element, emptyState, update } from "./element.ts";
+import type { Page, View } from "./page.ts";
 
 /** A reload that is slow is followed by a pause this many times as long, to spare the server. */
 const restFactor = 4;

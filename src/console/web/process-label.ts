@@ -1,6 +1,6 @@
-import type { ProcessEntry } from "../src/api-types.js";
-import { element } from "./element.js";
-import { nameLabel } from "./escapes.js";
+import type { ProcessEntry } from "../api-types.ts";
+import { element } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
 
 /** Shows a process like `worker.js pid 12 on web-1`. */
 export function processLabel(process: ProcessEntry | null): HTMLElement {

@@ -1,10 +1,10 @@
-import type { ProcessesAnswer, SharerEntry } from "../src/api-types.js";
-import { call } from "./api.js";
-import { element, emptyState, table, update } from "./element.js";
-import { counted, time } from "./format.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { processLabel } from "./process-label.js";
+import type { ProcessesAnswer, SharerEntry } from "../api-types.ts";
+import { call } from "./api.ts";
+import { element, emptyState, table, update } from "./element.ts";
+import { counted, time } from "./format.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { processLabel } from "./process-label.ts";
 
 /** Lists the host of the data directory and its guests. */
 export function processesView(page: Page): View {

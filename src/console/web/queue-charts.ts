@@ -1,10 +1,10 @@
-import type { QueueMinute, QueueRef } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { type ChartSpec, Charts } from "./charts.js";
-import { element } from "./element.js";
-import { duration, roughly } from "./format.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
+import type { QueueMinute, QueueRef } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { type ChartSpec, Charts } from "./charts.ts";
+import { element } from "./element.ts";
+import { duration, roughly } from "./format.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
 
 const everyMs = 5_000;
 const wholeSteps = [0, 1, 2, 3, 4, 5, 6, 7].flatMap((power) =>

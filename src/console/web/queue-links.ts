@@ -1,8 +1,8 @@
-import type { InspectedState, JobError, JobKind, JobReason, QueueRef } from "../src/queue-types.js";
-import { type Child, element, note } from "./element.js";
-import { nameLabel, oneLine } from "./escapes.js";
-import { counted } from "./format.js";
-import { hrefOf } from "./route.js";
+import type { InspectedState, JobError, JobKind, JobReason, QueueRef } from "../queue-types.ts";
+import { type Child, element, note } from "./element.ts";
+import { nameLabel, oneLine } from "./escapes.ts";
+import { counted } from "./format.ts";
+import { hrefOf } from "./route.ts";
 
 /** The part of a queue's page that its URL selects. */
 export interface Selection {

@@ -1,14 +1,14 @@
-import type { ChangeAnswer } from "../src/api-types.js";
-import type { QueueRef, QueueSchedulesAnswer, ScheduleRow } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { confirmed } from "./confirm.js";
-import { button, type Child, element, emptyState, note, table, update } from "./element.js";
-import { nameLabel, oneLine } from "./escapes.js";
-import { count, relative, time } from "./format.js";
-import { jsonCode } from "./job-table.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { groupLink, jobHref, queueLink, reasonBanner, schedulesHref } from "./queue-links.js";
+import type { ChangeAnswer } from "../api-types.ts";
+import type { QueueRef, QueueSchedulesAnswer, ScheduleRow } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { confirmed } from "./confirm.ts";
+import { button, type Child, element, emptyState, note, table, update } from "./element.ts";
+import { nameLabel, oneLine } from "./escapes.ts";
+import { count, relative, time } from "./format.ts";
+import { jsonCode } from "./job-table.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { groupLink, jobHref, queueLink, reasonBanner, schedulesHref } from "./queue-links.ts";
 
 /** A schedule that is due for less than this is probably just being handled. */
 const overdueMs = 5_000;

@@ -1,8 +1,8 @@
-import type { AnyQueueStatus, JobKind } from "../src/queue-types.js";
-import { element, note, table } from "./element.js";
-import { count, duration } from "./format.js";
-import { kindCount, kindCountText, kindName, kindsIn } from "./job-kinds.js";
-import { kindBadge, queueHref, queueLink, reasonText, schedulesLink } from "./queue-links.js";
+import type { AnyQueueStatus, JobKind } from "../queue-types.ts";
+import { element, note, table } from "./element.ts";
+import { count, duration } from "./format.ts";
+import { kindCount, kindCountText, kindName, kindsIn } from "./job-kinds.ts";
+import { kindBadge, queueHref, queueLink, reasonText, schedulesLink } from "./queue-links.ts";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 

@@ -4,27 +4,27 @@ import type {
   JobKind,
   QueueAnswer,
   QueueRef,
-} from "../src/queue-types.js";
-import { call } from "./api.js";
-import { type Child, element, emptyState, facts, note, update } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { failureGroups } from "./failure-groups.js";
-import { count, counted, duration, relative } from "./format.js";
-import { JobActions } from "./job-actions.js";
-import { kindCountText, kindName, kindsIn } from "./job-kinds.js";
-import { jobSearch } from "./job-search.js";
-import { jobList, jobTable } from "./job-table.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { processLabel } from "./process-label.js";
-import { queueCharts } from "./queue-charts.js";
+} from "../queue-types.ts";
+import { call } from "./api.ts";
+import { type Child, element, emptyState, facts, note, update } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { failureGroups } from "./failure-groups.ts";
+import { count, counted, duration, relative } from "./format.ts";
+import { JobActions } from "./job-actions.ts";
+import { kindCountText, kindName, kindsIn } from "./job-kinds.ts";
+import { jobSearch } from "./job-search.ts";
+import { jobList, jobTable } from "./job-table.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { processLabel } from "./process-label.ts";
+import { queueCharts } from "./queue-charts.ts";
 import {
   kindBadge,
   queueHref,
   reasonBanner,
   type Selection,
   schedulesLink,
-} from "./queue-links.js";
+} from "./queue-links.ts";
 
 const workersShown = 5;
 

@@ -1,12 +1,12 @@
-import type { QueueList } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { element, emptyState, note, update } from "./element.js";
-import { jobView } from "./job-view.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { queueLink } from "./queue-links.js";
-import { queueTable } from "./queue-table.js";
-import { queueView } from "./queue-view.js";
+import type { QueueList } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { element, emptyState, note, update } from "./element.ts";
+import { jobView } from "./job-view.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { queueLink } from "./queue-links.ts";
+import { queueTable } from "./queue-table.ts";
+import { queueView } from "./queue-view.ts";
 
 /** Opens the list of queues, a queue or a job, as the URL says. */
 export function queuesView(page: Page): View {

@@ -1,15 +1,15 @@
-import type { RunScheduleAnswer, ScheduleEntry, SchedulesAnswer } from "../src/api-types.js";
-import type { SchedulingQueue } from "../src/queue-types.js";
-import { call } from "./api.js";
-import { confirmed } from "./confirm.js";
-import { button, element, emptyState, table, update } from "./element.js";
-import { nameLabel, oneLine } from "./escapes.js";
-import { time } from "./format.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { processLabel } from "./process-label.js";
-import { queueLink, schedulesLink } from "./queue-links.js";
-import { queueSchedulesView } from "./queue-schedules-view.js";
+import type { RunScheduleAnswer, ScheduleEntry, SchedulesAnswer } from "../api-types.ts";
+import type { SchedulingQueue } from "../queue-types.ts";
+import { call } from "./api.ts";
+import { confirmed } from "./confirm.ts";
+import { button, element, emptyState, table, update } from "./element.ts";
+import { nameLabel, oneLine } from "./escapes.ts";
+import { time } from "./format.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { processLabel } from "./process-label.ts";
+import { queueLink, schedulesLink } from "./queue-links.ts";
+import { queueSchedulesView } from "./queue-schedules-view.ts";
 
 /** Opens the list of schedules, or the stored schedules of a queue, as the URL says. */
 export function schedulesView(page: Page): View {

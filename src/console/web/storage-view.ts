@@ -4,17 +4,17 @@ import type {
   DirectoryPart,
   SizeEntry,
   SpaceAnswer,
-} from "../src/space-api-types.js";
-import { ApiError, call } from "./api.js";
-import { keyLabel } from "./bytes.js";
-import { confirmed } from "./confirm.js";
-import { button, element, table, update } from "./element.js";
-import { nameLabel } from "./escapes.js";
-import { bytes, count, counted } from "./format.js";
-import { breadcrumbs, folderOf, keyOfParam, keyParam } from "./key-links.js";
-import type { Page, View } from "./page.js";
-import { pollingView } from "./polling.js";
-import { hrefOf } from "./route.js";
+} from "../space-api-types.ts";
+import { ApiError, call } from "./api.ts";
+import { keyLabel } from "./bytes.ts";
+import { confirmed } from "./confirm.ts";
+import { button, element, table, update } from "./element.ts";
+import { nameLabel } from "./escapes.ts";
+import { bytes, count, counted } from "./format.ts";
+import { breadcrumbs, folderOf, keyOfParam, keyParam } from "./key-links.ts";
+import type { Page, View } from "./page.ts";
+import { pollingView } from "./polling.ts";
+import { hrefOf } from "./route.ts";
 
 const PARTS: readonly (readonly [DirectoryPart, string, string])[] = [
   [

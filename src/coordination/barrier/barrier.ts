@@ -1,23 +1,20 @@
-import type { CallOptions } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  CALL_CHECKS,
-  declareCall,
-  declareOptions,
-  isNumber,
-} from "@d-engine/client/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { WaitBounds } from "../internal/waiting.js";
-import type { SharedLease } from "../ownership/shared-lease.js";
-import { leasePoolOf } from "../ownership/shared-lease-pool.js";
-import { waits, withClient } from "../promised/with-client.js";
-import { constructorChecks } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { scopeOf } from "../recipe-ports.js";
-import { followParties } from "./parties.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { isNumber } from "../../client/api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { WaitBounds } from "../internal/waiting.ts";
+import type { SharedLease } from "../ownership/shared-lease.ts";
+import { leasePoolOf } from "../ownership/shared-lease-pool.ts";
+import { waits, withClient } from "../promised/with-client.ts";
+import { constructorChecks } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { scopeOf } from "../recipe-ports.ts";
+import { followParties } from "./parties.ts";
 
 /** Options for `Barrier.wait`. */
 export interface BarrierWaitOptions extends CallOptions {

@@ -1,8 +1,9 @@
-import type { KeyRecord } from "@d-engine/client";
-import { abortable, EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { PrefixFollower } from "../follow/prefix-follower.js";
-import { portsOf } from "../recipe-ports.js";
+import { EngineError } from "../../base/errors.ts";
+import { abortable } from "../../base/timing/sleep.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { PrefixFollower } from "../follow/prefix-follower.ts";
+import { portsOf } from "../recipe-ports.ts";
 
 export interface PartiesSetup {
   readonly client: CoordinationClient;

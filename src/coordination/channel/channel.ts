@@ -1,25 +1,21 @@
 import { types } from "node:util";
-import type { CallOptions } from "@d-engine/client";
-import {
-  CALL_CHECKS,
-  CHANNEL_VALUE_BYTES_MAX,
-  declareCall,
-  declareOptions,
-  isBoolean,
-  tracedError,
-} from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { refuseLossy } from "../internal/refuse-lossy.js";
-import { waits, withClient } from "../promised/with-client.js";
-import { constructorChecks } from "../recipe-checks.js";
-import { checkChannelName, endsOf } from "./listen.js";
+import { EngineError } from "../../base/errors.ts";
+import { isBoolean } from "../../client/api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { tracedError } from "../../client/api/traced.ts";
+import { CHANNEL_VALUE_BYTES_MAX } from "../../wire/codec/channel.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { refuseLossy } from "../internal/refuse-lossy.ts";
+import { waits, withClient } from "../promised/with-client.ts";
+import { constructorChecks } from "../recipe-checks.ts";
+import { checkChannelName, endsOf } from "./listen.ts";
 import {
   BufferedSubscription,
   type ChannelEvent,
   type PrefixEvent,
   type Subscription,
-} from "./subscription.js";
+} from "./subscription.ts";
 
 /** Options for `Channel.subscribe`. */
 export interface SubscribeOptions {

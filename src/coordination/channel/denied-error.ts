@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 
 export function deniedError(name: string, right: "read" | "write", isPrefix = false): EngineError {
   const verb = right === "read" ? "subscribe to" : "publish to";

@@ -1,15 +1,14 @@
-import type { BackendClient } from "@d-engine/client/internal";
-import {
-  CHANNEL_NAME_BYTES_MAX,
-  type ChannelMessage,
-  ChannelPort,
-  inCleanContext,
-} from "@d-engine/client/internal";
-import { checkTimeout, EngineError, realTime } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { WaitOptions } from "../internal/waiting.js";
-import { Publisher } from "./publisher.js";
-import { Subscriber } from "./subscriber.js";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError } from "../../base/errors.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import { ChannelPort } from "../../client/api/channels/channel-port.ts";
+import { inCleanContext } from "../../client/api/clean-context.ts";
+import type { BackendClient } from "../../client/api/kv/backend-client.ts";
+import { CHANNEL_NAME_BYTES_MAX, type ChannelMessage } from "../../wire/codec/channel.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { WaitOptions } from "../internal/waiting.ts";
+import { Publisher } from "./publisher.ts";
+import { Subscriber } from "./subscriber.ts";
 
 export type ListenEvent =
   | { readonly kind: "message"; readonly channel: string; readonly value: unknown }

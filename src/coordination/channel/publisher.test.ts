@@ -1,8 +1,8 @@
-import type { ChannelPort } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { Publisher } from "./publisher.js";
+import { EngineError } from "../../base/errors.ts";
+import type { ChannelPort } from "../../client/api/channels/channel-port.ts";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import { Publisher } from "./publisher.ts";
 
 it("does not refuse a message for a timeout that began before it was published", async () => {
   const clock = new VirtualClock();

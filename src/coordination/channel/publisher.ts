@@ -1,9 +1,11 @@
-import type { ChannelPort } from "@d-engine/client/internal";
-import { CHANNEL_BATCH_MAX, type ChannelMessage } from "@d-engine/client/internal";
-import { checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
-import type { WaitOptions } from "../internal/waiting.js";
-import { deniedError } from "./denied-error.js";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { ChannelPort } from "../../client/api/channels/channel-port.ts";
+import { CHANNEL_BATCH_MAX, type ChannelMessage } from "../../wire/codec/channel.ts";
+import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.ts";
+import type { WaitOptions } from "../internal/waiting.ts";
+import { deniedError } from "./denied-error.ts";
 
 interface Outgoing extends ChannelMessage {
   state: "queued" | "sent" | "canceled";

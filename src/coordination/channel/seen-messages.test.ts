@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { SeenMessages } from "./seen-messages.js";
+import { SeenMessages } from "./seen-messages.ts";
 
 it("recognizes repeats, and does not guess about a publisher that it may have forgotten", () => {
   const seen = new SeenMessages(2);

@@ -1,4 +1,4 @@
-import type { ChannelMessage } from "@d-engine/client/internal";
+import type { ChannelMessage } from "../../wire/codec/channel.ts";
 
 /** Remembers the latest message of the most recent publishers, to recognize one that is sent again. */
 export class SeenMessages {

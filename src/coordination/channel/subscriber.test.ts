@@ -1,8 +1,9 @@
-import type { ChannelPort } from "@d-engine/client/internal";
-import { EngineError, sleep } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { type Member, Subscriber } from "./subscriber.js";
+import { EngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { ChannelPort } from "../../client/api/channels/channel-port.ts";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import { type Member, Subscriber } from "./subscriber.ts";
 
 it("ends each new subscription only after a whole attempt has timed out", async () => {
   const clock = new VirtualClock();

@@ -1,22 +1,18 @@
-import type { ChannelPort } from "@d-engine/client/internal";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { backoffMs } from "../../base/timing/backoff.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { ChannelPort } from "../../client/api/channels/channel-port.ts";
+import { NameIndex } from "../../client/api/channels/name-index.ts";
 import {
   CHANNEL_BATCH_MAX,
   type ChannelMessage,
   type LinkEvent,
-  NameIndex,
-} from "@d-engine/client/internal";
-import {
-  backoffMs,
-  type Clock,
-  EngineError,
-  isEngineError,
-  sleep,
-  type Timer,
-} from "@d-engine/core";
-import { isAccessError, isPassing } from "../internal/passing-errors.js";
-import { spread } from "../internal/retry-backoff.js";
-import { deniedError } from "./denied-error.js";
-import { SeenMessages } from "./seen-messages.js";
+} from "../../wire/codec/channel.ts";
+import { isAccessError, isPassing } from "../internal/passing-errors.ts";
+import { spread } from "../internal/retry-backoff.ts";
+import { deniedError } from "./denied-error.ts";
+import { SeenMessages } from "./seen-messages.ts";
 
 /** One subscription. Its callbacks must not throw. */
 export interface Member {

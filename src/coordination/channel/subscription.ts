@@ -1,7 +1,7 @@
-import { SingleReader } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { type ListenEvent, type Listening, type ListenOptions, listen } from "./listen.js";
+import { isEngineError } from "../../base/errors.ts";
+import { SingleReader } from "../../client/api/single-reader.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { type ListenEvent, type Listening, type ListenOptions, listen } from "./listen.ts";
 
 /** Some messages did not arrive. Later ones will, so this is the time to reload what they would have changed. */
 export interface MissedEvent {

@@ -1,11 +1,14 @@
-import type { Bytes, KeyRecord, TxnResult } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { programDateMsOf } from "../internal/test-date.js";
-import { internalsOf } from "../recipe-ports.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { Bytes } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { TxnResult } from "../../client/api/kv/txn.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { programDateMsOf } from "../internal/test-date.ts";
+import { internalsOf } from "../recipe-ports.ts";
 
 /** The lease is never renewed; only its ID is needed. */
 const leaseMs = 1_000;

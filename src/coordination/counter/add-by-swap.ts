@@ -1,8 +1,8 @@
-import type { TxnStep } from "@d-engine/client";
-import { AbstractKvClient, txnParts } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { Turn } from "../transact/turn.js";
+import { EngineError } from "../../base/errors.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { Turn } from "../transact/turn.ts";
 import {
   applyAdditions,
   type CounterKey,
@@ -10,7 +10,7 @@ import {
   decimalOf,
   type Pending,
   parseCounter,
-} from "./additions.js";
+} from "./additions.ts";
 
 /** Maximum number of consecutive conflicts. */
 const attemptsMax = 64;

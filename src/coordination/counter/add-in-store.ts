@@ -1,8 +1,8 @@
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { internalsOf } from "../recipe-ports.js";
-import { applyAdditions, type CounterKey, type Pending, parseCounter } from "./additions.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { internalsOf } from "../recipe-ports.ts";
+import { applyAdditions, type CounterKey, type Pending, parseCounter } from "./additions.ts";
 
 /** How long compare-and-swap is used after the store has refused the command as too new. */
 const unsupportedMs = 10_000;

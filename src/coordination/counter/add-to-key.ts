@@ -1,7 +1,7 @@
-import type { CoordinationClient } from "../coordination-client.js";
-import { addBySwap } from "./add-by-swap.js";
-import { addInStore, mayAddInStore } from "./add-in-store.js";
-import type { CounterKey } from "./additions.js";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { addBySwap } from "./add-by-swap.ts";
+import { addInStore, mayAddInStore } from "./add-in-store.ts";
+import type { CounterKey } from "./additions.ts";
 
 /**
  * Adds `by` to the counter at any key, and resolves to its new value. `ttlMs` applies only if that

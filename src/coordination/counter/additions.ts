@@ -1,5 +1,5 @@
-import type { KeyRecord } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
 
 /** Where a counter is stored, and how messages name it. */
 export interface CounterKey {

@@ -1,27 +1,22 @@
-import type { CallOptions, ClientSession } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  CALL_CHECKS,
-  checkTtl,
-  declareCall,
-  declareOptions,
-  endsWhileAnswered,
-  expiresAtOf,
-  isNumber,
-  isTime,
-  LazySession,
-  toBytes,
-  traced,
-} from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { closes, waits, withClient } from "../promised/with-client.js";
-import { constructorChecks } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { internalsOf, runningOn } from "../recipe-ports.js";
-import { addBySwap } from "./add-by-swap.js";
-import { addInStore, mayAddInStore } from "./add-in-store.js";
-import { type CounterKey, type CounterState, type Pending, parseCounter } from "./additions.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { isNumber } from "../../client/api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { checkTtl, expiresAtOf, isTime } from "../../client/api/kv/ttl.ts";
+import type { ClientSession } from "../../client/api/sessions/client-session.ts";
+import { endsWhileAnswered } from "../../client/api/sessions/ends-while-answered.ts";
+import { LazySession } from "../../client/api/sessions/lazy-session.ts";
+import { toBytes } from "../../client/api/to-bytes.ts";
+import { traced } from "../../client/api/traced.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { closes, waits, withClient } from "../promised/with-client.ts";
+import { constructorChecks } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { internalsOf, runningOn } from "../recipe-ports.ts";
+import { addBySwap } from "./add-by-swap.ts";
+import { addInStore, mayAddInStore } from "./add-in-store.ts";
+import { type CounterKey, type CounterState, type Pending, parseCounter } from "./additions.ts";
 
 /**
  * Options for `Counter.add`. Each applies only if the addition creates the counter. Later additions keep

@@ -1,11 +1,12 @@
-import type { Bytes } from "@d-engine/client";
-import { declareCall, type FieldChecks, isBytes, isOptions } from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
-import { gateOf } from "../promised/start-gate.js";
-import { QueueKeys } from "../queue/queue-keys.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { HeldLeadership, type Leadership } from "./leadership.js";
+import { type FieldChecks, isBytes, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { Bytes } from "../../client/api/client-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { QueueKeys } from "../queue/queue-keys.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { HeldLeadership, type Leadership } from "./leadership.ts";
 
 /** Options for `elect`. */
 export interface ElectOptions extends AcquireOptions {

@@ -1,7 +1,7 @@
-import type { KeyRecord } from "@d-engine/client";
-import { SingleReader } from "@d-engine/client/internal";
-import { keyString, PrefixFollower } from "../follow/prefix-follower.js";
-import type { RecipePorts } from "../recipe-ports.js";
+import { SingleReader } from "../../client/api/single-reader.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import { keyString, PrefixFollower } from "../follow/prefix-follower.ts";
+import type { RecipePorts } from "../recipe-ports.ts";
 
 /** The leader of an election. */
 export interface Leader {

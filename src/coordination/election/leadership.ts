@@ -1,7 +1,8 @@
-import type { Bytes, CallOptions, PutOptions, PutResult } from "@d-engine/client";
-import type { Held } from "../lock/held.js";
-import type { HeldTxn } from "../lock/held-txn.js";
-import type { Hold } from "../lock/hold.js";
+import type { Bytes, CallOptions, PutResult } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import type { Held } from "../lock/held.ts";
+import type { HeldTxn } from "../lock/held-txn.ts";
+import type { Hold } from "../lock/hold.ts";
 
 /** Leadership of an election. Its `token` is higher than any previous leader's. */
 export interface Leadership extends Held, AsyncDisposable {

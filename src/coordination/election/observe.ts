@@ -1,11 +1,12 @@
-import { declareCall, isOptions, isSignal } from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import { EarlyStream } from "../promised/early-stream.js";
-import { gateOf } from "../promised/start-gate.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { portsOf } from "../recipe-ports.js";
-import { electionKeys } from "./elect.js";
-import { type Leader, LeaderObservation, type ObserveOptions } from "./leader-observation.js";
+import { isOptions, isSignal } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { EarlyStream } from "../promised/early-stream.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { portsOf } from "../recipe-ports.ts";
+import { electionKeys } from "./elect.ts";
+import { type Leader, LeaderObservation, type ObserveOptions } from "./leader-observation.ts";
 
 const checkObserve = declareCall("observe", {
   ...recipeChecks,

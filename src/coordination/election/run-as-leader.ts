@@ -1,21 +1,18 @@
-import {
-  AbstractKvClient,
-  declareCall,
-  isBoolean,
-  isFunction,
-  isOptions,
-  withCaller,
-} from "@d-engine/client/internal";
-import { isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { registerCopy } from "../internal/running-copies.js";
-import { gateOf } from "../promised/start-gate.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { runningOn, scopeOf } from "../recipe-ports.js";
-import { campaign, ELECT_CHECKS, type ElectOptions } from "./elect.js";
-import type { HeldLeadership, Leadership } from "./leadership.js";
+import { isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { isBoolean, isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { withCaller } from "../../client/api/traced.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { registerCopy } from "../internal/running-copies.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { runningOn, scopeOf } from "../recipe-ports.ts";
+import { campaign, ELECT_CHECKS, type ElectOptions } from "./elect.ts";
+import type { HeldLeadership, Leadership } from "./leadership.ts";
 
 /** Describes how a leader lost leadership without resigning. */
 export interface LeadershipLoss {

@@ -1,8 +1,10 @@
-import type { KeyRecord, Watch, WatchEvent } from "@d-engine/client";
-import { type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { type RecipePorts, scopeOf } from "../recipe-ports.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Backoff } from "../../base/timing/backoff.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { KeyRecord, Watch, WatchEvent } from "../../client/api/watch-types.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { type RecipePorts, scopeOf } from "../recipe-ports.ts";
 
 /** The change to one key between two reported states. */
 export interface RecordChange {

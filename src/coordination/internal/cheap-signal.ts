@@ -1,6 +1,6 @@
-import { AbstractKvClient } from "@d-engine/client/internal";
-import type { CancelSignal } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
 
 /*
  * In Node.js 20, creating an `AbortController` costs more than a put. Recipes therefore use a

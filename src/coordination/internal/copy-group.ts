@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
-import { inCleanContext, ownStorages } from "@d-engine/client/internal";
-import type { EngineError } from "@d-engine/core";
+import type { EngineError } from "../../base/errors.ts";
+import { inCleanContext, ownStorages } from "../../client/api/clean-context.ts";
 
 /** Stops a worker, schedule or leader task. Resolves when its work has ended, and never rejects. */
 export type StopCopy = (reason: EngineError, timeoutMs?: number) => Promise<unknown>;

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from "@d-engine/core";
-import { dateMsOf } from "../recipe-ports.js";
-import { TestDate } from "./test-date.js";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { dateMsOf } from "../recipe-ports.ts";
+import { TestDate } from "./test-date.ts";
 
 /** Timers do not follow the wall clock, so a long wait compares the two this often. */
 const clockCheckMs = 10_000;

@@ -1,7 +1,7 @@
-import type { CallOptions } from "@d-engine/client";
-import { sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { portsOf, scopeOf } from "../recipe-ports.js";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { portsOf, scopeOf } from "../recipe-ports.ts";
 
 const pollMs = 50;
 

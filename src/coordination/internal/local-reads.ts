@@ -1,7 +1,8 @@
-import type { KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { scopeOf } from "../recipe-ports.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { KeyRange, RangeOptions } from "../../client/api/kv/range.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { scopeOf } from "../recipe-ports.ts";
 
 /**
  * Whether the client's machine has a copy of the store, and must ask others to confirm a read. Without a

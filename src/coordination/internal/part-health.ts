@@ -1,6 +1,6 @@
-import { isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { scopeOf } from "../recipe-ports.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { scopeOf } from "../recipe-ports.ts";
 
 /** A worker or schedule of this process that cannot do its work. */
 export interface Outage {

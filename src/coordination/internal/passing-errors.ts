@@ -1,4 +1,4 @@
-import { type EngineErrorCode, isEngineError } from "@d-engine/core";
+import { type EngineErrorCode, isEngineError } from "../../base/errors.ts";
 
 /** Codes of transient errors, after which a retry may succeed. */
 const transientCodes: ReadonlySet<EngineErrorCode> = new Set<EngineErrorCode>([

@@ -1,4 +1,5 @@
-import { Backoff, type Clock } from "@d-engine/core";
+import type { Clock } from "../../base/ports/clock.ts";
+import { Backoff } from "../../base/timing/backoff.ts";
 
 /** Returns the retry backoff that all coordination recipes use. */
 export function retryBackoff(clock: Clock): Backoff {

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { internalsOf, scopeOf } from "../recipe-ports.js";
-import { CopyGroup, type StopCopy } from "./copy-group.js";
-import { isSkippedByBuild } from "./framework-build.js";
+import { EngineError } from "../../base/errors.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { internalsOf, scopeOf } from "../recipe-ports.ts";
+import { CopyGroup, type StopCopy } from "./copy-group.ts";
+import { isSkippedByBuild } from "./framework-build.ts";
 
 /** A worker, schedule or leader task that runs until it is stopped. */
 export interface RunningCopy {

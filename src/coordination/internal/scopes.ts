@@ -5,7 +5,7 @@
  * scope is open.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { ownStorages } from "@d-engine/client/internal";
+import { ownStorages } from "../../client/api/clean-context.ts";
 
 /** One call of a user's function. Timers and sockets may keep it alive long after it has closed. */
 export interface Scope {

@@ -11,7 +11,7 @@ import {
   openScopes,
   runInScope,
   type Scope,
-} from "./scopes.js";
+} from "./scopes.ts";
 
 /** Calls and awaits `work` under a name that async stack traces show. */
 type Frame = (work: () => unknown) => Promise<unknown>;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
 
 /** Fake timers do not report that they have moved `Date`, so a test date compares it this often. */
 const pollMs = 10;

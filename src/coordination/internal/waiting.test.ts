@@ -1,6 +1,7 @@
-import { type Clock, sleep } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { WaitBounds } from "./waiting.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { WaitBounds } from "./waiting.ts";
 
 /** A clock with manually fired timers that counts the handles keeping the process alive. */
 function countingClock() {

@@ -1,12 +1,11 @@
-import { type RecipeScope, withCaller } from "@d-engine/client/internal";
-import {
-  Cancellation,
-  type CancelSignal,
-  type Clock,
-  checkTimeout,
-  EngineError,
-} from "@d-engine/core";
-import { realSignal } from "./cheap-signal.js";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { Cancellation } from "../../base/timing/cancellation.ts";
+import type { RecipeScope } from "../../client/api/recipe-scope.ts";
+import { withCaller } from "../../client/api/traced.ts";
+import { realSignal } from "./cheap-signal.ts";
 
 /** Returns whether `promise` settles within `delayMs`. The promise must never reject. */
 export function settlesWithin(

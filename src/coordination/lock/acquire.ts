@@ -1,18 +1,14 @@
-import type { Bytes, CallOptions } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  CALL_CHECKS,
-  type FieldChecks,
-  isNumber,
-} from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import { underLock } from "../internal/scopes.js";
-import { settlesWithin, WaitBounds } from "../internal/waiting.js";
-import { leasePoolOf } from "../ownership/shared-lease-pool.js";
-import { QueueEntry } from "../queue/queue-entry.js";
-import type { QueueKeys } from "../queue/queue-keys.js";
-import { scopeOf } from "../recipe-ports.js";
-import { Hold } from "./hold.js";
+import { type FieldChecks, isNumber } from "../../client/api/arguments/checks.ts";
+import { type Bytes, CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { underLock } from "../internal/scopes.ts";
+import { settlesWithin, WaitBounds } from "../internal/waiting.ts";
+import { leasePoolOf } from "../ownership/shared-lease-pool.ts";
+import { QueueEntry } from "../queue/queue-entry.ts";
+import type { QueueKeys } from "../queue/queue-keys.ts";
+import { scopeOf } from "../recipe-ports.ts";
+import { Hold } from "./hold.ts";
 
 /** How long a canceled waiter waits for its queue entry to be removed. */
 const leaveMsMax = 1_000;

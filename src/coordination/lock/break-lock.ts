@@ -1,16 +1,17 @@
-import { declareCall, isNumber, isOneOf, isOptions, isSignal } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { escapedPrefix } from "../listing-options.js";
-import { gateOf } from "../promised/start-gate.js";
-import { recipeChecks } from "../recipe-checks.js";
+import { EngineError } from "../../base/errors.ts";
+import { isNumber, isOneOf, isOptions, isSignal } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { escapedPrefix } from "../listing-options.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { recipeChecks } from "../recipe-checks.ts";
 import {
   LOCK_KINDS,
   type LockEntry,
   type LockKind,
   readLockQueues,
   withLeases,
-} from "./list-locks.js";
+} from "./list-locks.ts";
 
 /** Options for `breakLock`. */
 export interface BreakLockOptions {

@@ -1,5 +1,6 @@
-import type { CallOptions, Txn, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
-import type { TxnParts } from "@d-engine/client/internal";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { Txn, TxnResult } from "../../client/api/kv/txn.ts";
+import type { TxnCondition, TxnParts, TxnStep } from "../../client/api/kv/txn-steps.ts";
 
 /** Commits transactions on behalf of a lock holder. */
 export interface TxnGuard {

@@ -1,5 +1,6 @@
-import type { Bytes, CallOptions, PutOptions, PutResult } from "@d-engine/client";
-import type { HeldTxn } from "./held-txn.js";
+import type { Bytes, CallOptions, PutResult } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import type { HeldTxn } from "./held-txn.ts";
 
 /**
  * Something that this process holds, such as a lock. The hold ends when the process releases it, is

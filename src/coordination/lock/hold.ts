@@ -1,14 +1,18 @@
-import type { Bytes, CallOptions, PutOptions, PutResult, Txn, TxnResult } from "@d-engine/client";
-import { checkPut, restacked, type TxnParts, txnParts } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { LazySignal } from "../internal/lazy-signal.js";
-import type { MonitoredHold } from "../ownership/hold-monitor.js";
-import type { QueueEntry } from "../queue/queue-entry.js";
-import type { QueueKeys } from "../queue/queue-keys.js";
-import { scopeOf } from "../recipe-ports.js";
-import type { Lock } from "./held.js";
-import { HeldTxn, type TxnGuard } from "./held-txn.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Bytes, CallOptions, PutResult } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import { checkPut } from "../../client/api/kv/encoding-client.ts";
+import type { Txn, TxnResult } from "../../client/api/kv/txn.ts";
+import { type TxnParts, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { restacked } from "../../client/api/traced.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { LazySignal } from "../internal/lazy-signal.ts";
+import type { MonitoredHold } from "../ownership/hold-monitor.ts";
+import type { QueueEntry } from "../queue/queue-entry.ts";
+import type { QueueKeys } from "../queue/queue-keys.ts";
+import { scopeOf } from "../recipe-ports.ts";
+import type { Lock } from "./held.ts";
+import { HeldTxn, type TxnGuard } from "./held-txn.ts";
 
 export interface HoldSetup {
   readonly client: CoordinationClient;

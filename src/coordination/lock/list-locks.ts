@@ -1,13 +1,13 @@
-import type { KeyRecord } from "@d-engine/client";
-import type { CoordinationClient } from "../coordination-client.js";
-import { keyString } from "../follow/prefix-follower.js";
-import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.js";
-import { type ProcessInfo, processOf } from "../ownership/process-label.js";
-import { timeOfId } from "../ownership/shared-lease.js";
-import { gateOf } from "../promised/start-gate.js";
-import { readPlaceKey, sinceKeyOf } from "../queue/queue-keys.js";
-import { recipesRoot } from "../recipe-keys.js";
-import { portsOf } from "../recipe-ports.js";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { keyString } from "../follow/prefix-follower.ts";
+import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.ts";
+import { type ProcessInfo, processOf } from "../ownership/process-label.ts";
+import { timeOfId } from "../ownership/shared-lease.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { readPlaceKey, sinceKeyOf } from "../queue/queue-keys.ts";
+import { recipesRoot } from "../recipe-keys.ts";
+import { portsOf } from "../recipe-ports.ts";
 
 /** The recipes that have holders and waiters. */
 export type LockKind = "election" | "lock" | "once" | "semaphore";

@@ -1,11 +1,12 @@
-import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import { heldByCaller } from "../internal/task.js";
-import { gateOf } from "../promised/start-gate.js";
-import { QueueKeys } from "../queue/queue-keys.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "./acquire.js";
-import type { Lock } from "./held.js";
+import { isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { heldByCaller } from "../internal/task.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { QueueKeys } from "../queue/queue-keys.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "./acquire.ts";
+import type { Lock } from "./held.ts";
 
 const options = isOptions<AcquireOptions>(ACQUIRE_CHECKS);
 const checkWithLock = declareCall("withLock", { ...recipeChecks, work: isFunction, options });

@@ -1,4 +1,5 @@
-import { type Bytes, EngineError } from "@d-engine/client";
+import { EngineError } from "../../base/errors.ts";
+import type { Bytes } from "../../client/api/client-types.ts";
 
 /** Converts values to and from bytes. */
 export interface Codec {

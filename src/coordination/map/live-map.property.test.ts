@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { type BedClient, follow, StoreBed } from "../../test/bed/index.js";
-import type { LiveMap } from "./live-map.js";
-import { map } from "./map.js";
+import { type BedClient, follow, StoreBed } from "../../../test/coordination/bed/index.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { LiveMap } from "./live-map.ts";
+import { map } from "./map.ts";
 
 type Step =
   | { readonly kind: "move"; readonly from: number; readonly to: number; readonly by: number }

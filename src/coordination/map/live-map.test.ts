@@ -1,10 +1,10 @@
-import { EngineError, isEngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type BedClient, follow, StoreBed } from "../../test/bed/index.js";
-import type { Codec } from "./codec.js";
-import type { LiveMap } from "./live-map.js";
-import { map } from "./map.js";
-import type { InvalidEntry } from "./map-options.js";
+import { type BedClient, follow, StoreBed } from "../../../test/coordination/bed/index.ts";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Codec } from "./codec.ts";
+import type { LiveMap } from "./live-map.ts";
+import { map } from "./map.ts";
+import type { InvalidEntry } from "./map-options.ts";
 
 let bed: StoreBed;
 let client: BedClient;

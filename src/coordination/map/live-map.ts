@@ -1,14 +1,19 @@
-import type { CallOptions, KeyRecord } from "@d-engine/client";
-import { restacked, systemClock, toBytes, toText } from "@d-engine/client/internal";
-import { abortable, type Clock, EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
-import { WaitBounds } from "../internal/waiting.js";
-import { type ClientGate, gateOf } from "../promised/start-gate.js";
-import { portsOf, type RecipePorts } from "../recipe-ports.js";
-import { checkIn } from "../validate/validator.js";
-import { type Check, type Codec, checked, jsonCodec } from "./codec.js";
-import { type Held, type MapChanges, MapChangesReader } from "./map-changes.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { abortable } from "../../base/timing/sleep.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import { toBytes, toText } from "../../client/api/to-bytes.ts";
+import { restacked } from "../../client/api/traced.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.ts";
+import { WaitBounds } from "../internal/waiting.ts";
+import { type ClientGate, gateOf } from "../promised/start-gate.ts";
+import { portsOf, type RecipePorts } from "../recipe-ports.ts";
+import { checkIn } from "../validate/validator.ts";
+import { type Check, type Codec, checked, jsonCodec } from "./codec.ts";
+import { type Held, type MapChanges, MapChangesReader } from "./map-changes.ts";
 import {
   type InvalidEntry,
   MAP_CALLS,
@@ -17,8 +22,8 @@ import {
   type MapSetOptions,
   type MapWriteOptions,
   positive,
-} from "./map-options.js";
-import { MapWriter } from "./map-writer.js";
+} from "./map-options.ts";
+import { MapWriter } from "./map-writer.ts";
 
 /**
  * The state of a map: `loading` until the first read completes, `live` while it follows the store,

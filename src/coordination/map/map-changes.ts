@@ -1,4 +1,4 @@
-import { SingleReader } from "@d-engine/client/internal";
+import { SingleReader } from "../../client/api/single-reader.ts";
 
 /** A change to one key. */
 export type MapChange<T> =

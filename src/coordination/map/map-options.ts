@@ -1,18 +1,18 @@
-import type { CallOptions, PutOptions } from "@d-engine/client";
+import { EngineError } from "../../base/errors.ts";
 import {
-  CALL_CHECKS,
-  declareOptions,
   isBoolean,
   isFunction,
   isNumber,
   isOptions,
   isSignal,
-  isTime,
-} from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { isCheck, isCodec } from "../recipe-checks.js";
-import type { Validator } from "../validate/validator.js";
-import type { Codec } from "./codec.js";
+} from "../../client/api/arguments/checks.ts";
+import { declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import { isTime } from "../../client/api/kv/ttl.ts";
+import { isCheck, isCodec } from "../recipe-checks.ts";
+import type { Validator } from "../validate/validator.ts";
+import type { Codec } from "./codec.ts";
 
 /** Options for `map`. */
 export interface MapOptions<T> {

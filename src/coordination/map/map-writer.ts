@@ -1,8 +1,9 @@
-import type { Bytes, PutOptions } from "@d-engine/client";
-import { toBytes } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { keyString, type PrefixFollower } from "../follow/prefix-follower.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Bytes } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import { toBytes } from "../../client/api/to-bytes.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { keyString, type PrefixFollower } from "../follow/prefix-follower.ts";
 
 export interface MapWriterSetup {
   readonly client: CoordinationClient;

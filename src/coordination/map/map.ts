@@ -1,9 +1,10 @@
-import { declareCall, isText } from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isClient } from "../recipe-checks.js";
-import { portsOf } from "../recipe-ports.js";
-import { LiveMap } from "./live-map.js";
-import { isMapOptions, type MapOptions } from "./map-options.js";
+import { isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isClient } from "../recipe-checks.ts";
+import { portsOf } from "../recipe-ports.ts";
+import { LiveMap } from "./live-map.ts";
+import { isMapOptions, type MapOptions } from "./map-options.ts";
 
 const checkMap = declareCall("map", { client: isClient, prefix: isText, options: isMapOptions });
 

@@ -1,20 +1,23 @@
-import type { KeyRecord } from "@d-engine/client";
-import { AbstractKvClient, declareCall, isFunction, isOptions } from "@d-engine/client/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { firstMajority } from "../internal/first-majority.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { underLock } from "../internal/scopes.js";
-import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.js";
-import type { Lock } from "../lock/held.js";
-import { type Check, type Codec, checked, jsonCodec } from "../map/codec.js";
-import { gateOf } from "../promised/start-gate.js";
-import { QueueKeys } from "../queue/queue-keys.js";
-import { isCheck, isCodec, recipeChecks } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { runningOn } from "../recipe-ports.js";
-import { checkIn, type Validator } from "../validate/validator.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { firstMajority } from "../internal/first-majority.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { underLock } from "../internal/scopes.ts";
+import { ACQUIRE_CHECKS, type AcquireOptions, acquire } from "../lock/acquire.ts";
+import type { Lock } from "../lock/held.ts";
+import { type Check, type Codec, checked, jsonCodec } from "../map/codec.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { QueueKeys } from "../queue/queue-keys.ts";
+import { isCheck, isCodec, recipeChecks } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { runningOn } from "../recipe-ports.ts";
+import { checkIn, type Validator } from "../validate/validator.ts";
 
 /** Options for `once`. */
 export interface OnceOptions<T> extends AcquireOptions {

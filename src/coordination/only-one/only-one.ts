@@ -1,15 +1,16 @@
-import { declareCall, isFunction, isNumber, isOptions } from "@d-engine/client/internal";
-import { claim } from "../claim/claim.js";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isSkippedByBuild } from "../internal/framework-build.js";
-import { areCopiesStopped, registerCopy } from "../internal/running-copies.js";
-import { positive } from "../map/map-options.js";
-import { gateOf } from "../promised/start-gate.js";
-import { absentClient } from "../promised/with-client.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { loggerOf, portsOf, runningOn, scopeOf } from "../recipe-ports.js";
-import { RunReports } from "../schedule/run-reports.js";
+import { isFunction, isNumber, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { claim } from "../claim/claim.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isSkippedByBuild } from "../internal/framework-build.ts";
+import { areCopiesStopped, registerCopy } from "../internal/running-copies.ts";
+import { positive } from "../map/map-options.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { absentClient } from "../promised/with-client.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { loggerOf, portsOf, runningOn, scopeOf } from "../recipe-ports.ts";
+import { RunReports } from "../schedule/run-reports.ts";
 
 const withinMsDefault = 30_000;
 

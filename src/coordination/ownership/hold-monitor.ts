@@ -1,6 +1,7 @@
-import type { Lease } from "@d-engine/client";
-import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
+import { BusyMap } from "../../base/busy-map.ts";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { Lease } from "../../client/api/kv/lease.ts";
 
 /** A lock, permit or leadership. */
 export interface MonitoredHold {

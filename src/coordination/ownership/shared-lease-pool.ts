@@ -1,9 +1,12 @@
-import type { Lease } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { abortable, type CancelSignal, type Clock, EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { internalsOf } from "../recipe-ports.js";
-import { SharedLease } from "./shared-lease.js";
+import { EngineError } from "../../base/errors.ts";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { abortable } from "../../base/timing/sleep.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { Lease } from "../../client/api/kv/lease.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { internalsOf } from "../recipe-ports.ts";
+import { SharedLease } from "./shared-lease.ts";
 
 /** Default time in milliseconds after which a dead process's holds pass to the next waiter. */
 export const TTL_MS_DEFAULT = 10_000;

@@ -1,12 +1,13 @@
 import { setMaxListeners } from "node:events";
-import type { Lease } from "@d-engine/client";
-import { type Clock, EngineError, type Timer } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { Handover } from "../queue/handover.js";
-import { internalsOf } from "../recipe-ports.js";
-import { HoldMonitor } from "./hold-monitor.js";
-import { processLabel } from "./process-label.js";
+import { BusyMap } from "../../base/busy-map.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { Lease } from "../../client/api/kv/lease.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { Handover } from "../queue/handover.ts";
+import { internalsOf } from "../recipe-ports.ts";
+import { HoldMonitor } from "./hold-monitor.ts";
+import { processLabel } from "./process-label.ts";
 
 /** Maximum locks and withdrawal markers per lease. With two keys per lock, that is a full lease. */
 const usesMax = 400;

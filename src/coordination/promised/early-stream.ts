@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { ClientGate } from "./start-gate.js";
+import { EngineError } from "../../base/errors.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { ClientGate } from "./start-gate.ts";
 
 type Stream<Item> = AsyncIterableIterator<Item, undefined> & { ready?(): Promise<unknown> };
 

@@ -1,9 +1,11 @@
 import { AsyncResource } from "node:async_hooks";
-import { isSignal, shownArgument, systemClock } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { CopyGroup } from "../internal/copy-group.js";
-import { WaitBounds, type WaitOptions } from "../internal/waiting.js";
+import { EngineError } from "../../base/errors.ts";
+import { isSignal } from "../../client/api/arguments/checks.ts";
+import { shownArgument } from "../../client/api/arguments/shown-argument.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { CopyGroup } from "../internal/copy-group.ts";
+import { WaitBounds, type WaitOptions } from "../internal/waiting.ts";
 
 /** The most calls that may wait for one promise. Further calls fail with `RATE_LIMITED`. */
 export const EARLY_CALLS_MAX = 100_000;

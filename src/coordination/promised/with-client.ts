@@ -1,9 +1,9 @@
-import { isSignal } from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { WaitOptions } from "../internal/waiting.js";
-import { copyData } from "./copy-data.js";
-import { EarlyStream } from "./early-stream.js";
-import { type ClientGate, gateOf, isPromised } from "./start-gate.js";
+import { isSignal } from "../../client/api/arguments/checks.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { WaitOptions } from "../internal/waiting.ts";
+import { copyData } from "./copy-data.ts";
+import { EarlyStream } from "./early-stream.ts";
+import { type ClientGate, gateOf, isPromised } from "./start-gate.ts";
 
 /** A call of a method, made before the client exists. */
 export interface EarlyCall {

@@ -1,12 +1,14 @@
-import type { WatchEvent } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { type CancelSignal, EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { signalFor } from "../internal/cheap-signal.js";
-import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
-import type { Handover } from "./handover.js";
-import type { QueueKeys } from "./queue-keys.js";
-import { readPredecessor, readQueue } from "./read-queue.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { WatchEvent } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { signalFor } from "../internal/cheap-signal.ts";
+import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.ts";
+import type { Handover } from "./handover.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import { readPredecessor, readQueue } from "./read-queue.ts";
 
 export interface Waiting {
   readonly client: CoordinationClient;

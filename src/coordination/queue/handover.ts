@@ -1,4 +1,5 @@
-import type { CancelSignal, Clock, Timer } from "@d-engine/core";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
 
 /**
  * - `handed`: the predecessor's release showed that the successor is now the holder.

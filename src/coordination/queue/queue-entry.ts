@@ -1,31 +1,25 @@
-import type { Bytes, CallOptions, KeySelection, Txn, TxnResult, TxnStep } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  dequeue,
-  type Enqueued,
-  enqueue,
-  RELEASE_TIMEOUT_MS,
-  txnParts,
-} from "@d-engine/client/internal";
-import {
-  Cancellation,
-  type CancelSignal,
-  type Clock,
-  EngineError,
-  isEngineError,
-  sleep,
-  type Timer,
-} from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { signalFor } from "../internal/cheap-signal.js";
-import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.js";
-import { settlesWithin } from "../internal/waiting.js";
-import type { SharedLease } from "../ownership/shared-lease.js";
-import { internalsOf, scopeOf } from "../recipe-ports.js";
-import { awaitTurn } from "./await-turn.js";
-import { Handover, type Successor } from "./handover.js";
-import type { QueueKeys } from "./queue-keys.js";
-import { readQueue } from "./read-queue.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { Cancellation } from "../../base/timing/cancellation.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { Bytes, CallOptions } from "../../client/api/client-types.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { dequeue, type Enqueued, enqueue } from "../../client/api/kv/enqueue.ts";
+import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
+import type { Txn, TxnResult } from "../../client/api/kv/txn.ts";
+import { type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { signalFor } from "../internal/cheap-signal.ts";
+import { isPassing, REPEAT_PAUSE_MS } from "../internal/passing-errors.ts";
+import { settlesWithin } from "../internal/waiting.ts";
+import type { SharedLease } from "../ownership/shared-lease.ts";
+import { internalsOf, scopeOf } from "../recipe-ports.ts";
+import { awaitTurn } from "./await-turn.ts";
+import { Handover, type Successor } from "./handover.ts";
+import type { QueueKeys } from "./queue-keys.ts";
+import { readQueue } from "./read-queue.ts";
 
 export interface QueueEntrySetup {
   readonly client: CoordinationClient;

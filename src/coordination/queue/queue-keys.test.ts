@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { QueueKeys, readPlaceKey } from "./queue-keys.js";
+import { QueueKeys, readPlaceKey } from "./queue-keys.ts";
 
 describe("readPlaceKey", () => {
   it.each(["invoices", "a/b", "ä %"])("parses a queue key: %s", (name) => {

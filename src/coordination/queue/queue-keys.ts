@@ -1,6 +1,6 @@
-import type { KeySelection } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import { recipePrefix, recipesRoot } from "../recipe-keys.js";
+import { EngineError } from "../../base/errors.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import { recipePrefix, recipesRoot } from "../recipe-keys.ts";
 
 const placesMax = 1_000_000;
 

@@ -1,6 +1,6 @@
-import { isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { QueueKeys } from "./queue-keys.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { QueueKeys } from "./queue-keys.ts";
 
 /** The entries ahead of a given entry, at one revision. */
 export interface QueueView {

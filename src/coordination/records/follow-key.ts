@@ -1,9 +1,10 @@
-import type { KeyRecord } from "@d-engine/client";
-import { isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { portsOf } from "../recipe-ports.js";
+import { isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { portsOf } from "../recipe-ports.ts";
 
 /**
  * Yields the record of `key`, or `undefined` if there is none, and then again after each change. If

@@ -4,8 +4,8 @@
  * the order. It detects mistakes, but is not a signature.
  */
 import { createHash } from "node:crypto";
-import { EngineError } from "@d-engine/core";
-import type { RecordSelection } from "./record-types.js";
+import { EngineError } from "../../base/errors.ts";
+import type { RecordSelection } from "./record-types.ts";
 
 const checksumBytes = 6;
 

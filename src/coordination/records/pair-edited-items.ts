@@ -1,5 +1,5 @@
-import type { FieldKind, Trait, Traits } from "./item-traits.js";
-import { indexesBy } from "./pair-items.js";
+import type { FieldKind, Trait, Traits } from "./item-traits.ts";
+import { indexesBy } from "./pair-items.ts";
 
 /** One version of an array. */
 export interface ItemList {

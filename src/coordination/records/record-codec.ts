@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
-import { toText } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { refuseLossy } from "../internal/refuse-lossy.js";
+import { EngineError } from "../../base/errors.ts";
+import { toText } from "../../client/api/to-bytes.ts";
+import { refuseLossy } from "../internal/refuse-lossy.ts";
 import {
   describeIssues,
   type StandardSchema,
   type Validation,
-} from "../validate/standard-schema.js";
-import type { Restore, UnseenFields } from "./unseen-fields.js";
+} from "../validate/standard-schema.ts";
+import type { Restore, UnseenFields } from "./unseen-fields.ts";
 
 /** Converts the records under a prefix to and from JSON, and validates them both ways. */
 export class RecordCodec<Output> {

@@ -1,14 +1,10 @@
-import type {
-  CallOptions,
-  PutOptions,
-  PutResult,
-  ReadOptions,
-  WatchOptions,
-} from "@d-engine/client";
-import type { InvalidEntry } from "../map/map-options.js";
-import type { TransactOptions } from "../transact/transact.js";
-import type { Transaction, TransactionPutOptions } from "../transact/transaction.js";
-import type { Validator } from "../validate/validator.js";
+import type { CallOptions, PutResult, ReadOptions } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import type { WatchOptions } from "../../client/api/watch-types.ts";
+import type { InvalidEntry } from "../map/map-options.ts";
+import type { TransactOptions } from "../transact/transact.ts";
+import type { Transaction, TransactionPutOptions } from "../transact/transaction.ts";
+import type { Validator } from "../validate/validator.ts";
 
 /** Options for `records`. */
 export interface RecordsOptions<Output, Input = Output> {

@@ -1,40 +1,37 @@
-import type {
-  CallOptions,
-  KeySelection,
-  KeyValue,
-  PutOptions,
-  PutResult,
-  ReadOptions,
-  Watch,
-} from "@d-engine/client";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError } from "../../base/errors.ts";
 import {
-  afterPrefix,
-  CALL_CHECKS,
   checkOf,
-  compareBytes,
-  declareCall,
   isFunction,
   isOptions,
   isSignal,
   isText,
+} from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import {
+  CALL_CHECKS,
+  type CallOptions,
+  type KeyValue,
+  type PutResult,
   READ_CHECKS,
-  toBytes,
-  toText,
-  WATCH_CHECKS,
-} from "@d-engine/client/internal";
-import { checkTimeout, EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { InvalidEntry } from "../map/map-options.js";
-import { local, type Routes, streams, waits, withClient } from "../promised/with-client.js";
-import { isCheck, isClient } from "../recipe-checks.js";
-import { portsOf, runningOn } from "../recipe-ports.js";
-import { type Attempt, isLimit, isOrder, LIFETIME_CHECKS } from "../transact/attempt.js";
-import { transact } from "../transact/transact.js";
-import type { Transaction } from "../transact/transaction.js";
-import { schemaIn } from "../validate/validator.js";
-import { followKey } from "./follow-key.js";
-import { cursorAfter, keyOfCursor } from "./list-cursor.js";
-import { RecordCodec } from "./record-codec.js";
+  type ReadOptions,
+} from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import { afterPrefix, compareBytes, type KeySelection } from "../../client/api/key-selection.ts";
+import { toBytes, toText } from "../../client/api/to-bytes.ts";
+import { WATCH_CHECKS, type Watch } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { InvalidEntry } from "../map/map-options.ts";
+import { local, type Routes, streams, waits, withClient } from "../promised/with-client.ts";
+import { isCheck, isClient } from "../recipe-checks.ts";
+import { portsOf, runningOn } from "../recipe-ports.ts";
+import { type Attempt, isLimit, isOrder, LIFETIME_CHECKS } from "../transact/attempt.ts";
+import { transact } from "../transact/transact.ts";
+import type { Transaction } from "../transact/transaction.ts";
+import { schemaIn } from "../validate/validator.ts";
+import { followKey } from "./follow-key.ts";
+import { cursorAfter, keyOfCursor } from "./list-cursor.ts";
+import { RecordCodec } from "./record-codec.ts";
 import type {
   RecordEntry,
   RecordEvent,
@@ -47,9 +44,9 @@ import type {
   RecordWatchOptions,
   TransactionRecords,
   UpdateOptions,
-} from "./record-types.js";
-import { UnseenFields } from "./unseen-fields.js";
-import { inTurn } from "./update-turns.js";
+} from "./record-types.ts";
+import { UnseenFields } from "./unseen-fields.ts";
+import { inTurn } from "./update-turns.ts";
 
 const isPrefix = checkOf('a non-empty string, such as "users/"', (value) => {
   return typeof value === "string" && value !== "";

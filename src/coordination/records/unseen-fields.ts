@@ -4,9 +4,9 @@
  * in the shape of the value that the program got. A write carries that tree over to the shape of the
  * new value, and puts the fields back.
  */
-import { type Traits, traitsOfItems } from "./item-traits.js";
-import { pairEditedItems } from "./pair-edited-items.js";
-import { type Marks, marksOf, mayBeSame, pairItems } from "./pair-items.js";
+import { type Traits, traitsOfItems } from "./item-traits.ts";
+import { pairEditedItems } from "./pair-edited-items.ts";
+import { type Marks, marksOf, mayBeSame, pairItems } from "./pair-items.ts";
 
 /** The stripped fields of one object or array, and of everything inside it. */
 interface Shadow {

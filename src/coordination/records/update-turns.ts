@@ -1,8 +1,9 @@
-import { abortable, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { WaitBounds, type WaitOptions } from "../internal/waiting.js";
-import { internalsOf, pausedMsOf, portsOf } from "../recipe-ports.js";
-import { TRANSACT_TIMEOUT_MS } from "../transact/transact.js";
+import { isEngineError } from "../../base/errors.ts";
+import { abortable } from "../../base/timing/sleep.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { WaitBounds, type WaitOptions } from "../internal/waiting.ts";
+import { internalsOf, pausedMsOf, portsOf } from "../recipe-ports.ts";
+import { TRANSACT_TIMEOUT_MS } from "../transact/transact.ts";
 
 /** The end of the last update of each key. A key is listed only while it has updates. */
 const turnsOf = new WeakMap<CoordinationClient, Map<string, Promise<void>>>();

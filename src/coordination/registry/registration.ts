@@ -1,17 +1,17 @@
-import type { Bytes, CallOptions, KeyRecord } from "@d-engine/client";
-import {
-  CALL_CHECKS,
-  declareOptions,
-  RELEASE_TIMEOUT_MS,
-  restacked,
-} from "@d-engine/client/internal";
-import { abortable, type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { WaitBounds } from "../internal/waiting.js";
-import type { SharedLease } from "../ownership/shared-lease.js";
-import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
-import { type RecipePorts, runningOn, scopeOf } from "../recipe-ports.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Backoff } from "../../base/timing/backoff.ts";
+import { abortable, sleep } from "../../base/timing/sleep.ts";
+import { declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { type Bytes, CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
+import { restacked } from "../../client/api/traced.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { WaitBounds } from "../internal/waiting.ts";
+import type { SharedLease } from "../ownership/shared-lease.ts";
+import type { SharedLeasePool } from "../ownership/shared-lease-pool.ts";
+import { type RecipePorts, runningOn, scopeOf } from "../recipe-ports.ts";
 
 const checkReady = declareOptions<CallOptions>("ready", CALL_CHECKS);
 const checkUpdate = declareOptions<CallOptions>("update", CALL_CHECKS);

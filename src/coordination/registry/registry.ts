@@ -1,16 +1,17 @@
-import type { CallOptions } from "@d-engine/client";
-import { CALL_CHECKS, declareCall, isNumber, isOptions, isText } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { type Codec, jsonCodec } from "../map/codec.js";
-import { LiveMap } from "../map/live-map.js";
-import { isMapOptions, type MapOptions } from "../map/map-options.js";
-import { leasePoolOf } from "../ownership/shared-lease-pool.js";
-import { gateOf } from "../promised/start-gate.js";
-import { isClient, isCodec } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { portsOf } from "../recipe-ports.js";
-import { Registration } from "./registration.js";
+import { EngineError } from "../../base/errors.ts";
+import { isNumber, isOptions, isText } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { type Codec, jsonCodec } from "../map/codec.ts";
+import { LiveMap } from "../map/live-map.ts";
+import { isMapOptions, type MapOptions } from "../map/map-options.ts";
+import { leasePoolOf } from "../ownership/shared-lease-pool.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { isClient, isCodec } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { portsOf } from "../recipe-ports.ts";
+import { Registration } from "./registration.ts";
 
 /** Options for `register`. `signal` and `timeoutMs` apply to the initial registration only. */
 export interface RegisterOptions extends CallOptions {

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { cronTimes } from "./cron-times.js";
+import { cronTimes } from "./cron-times.ts";
 
 /** A Wednesday. */
 const nowMs = Date.parse("2027-01-06T10:20:30Z");

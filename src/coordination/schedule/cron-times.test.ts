@@ -1,7 +1,7 @@
-import { isEngineError } from "@d-engine/client";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { cronTimes } from "./cron-times.js";
+import { isEngineError } from "../../client/index.ts";
+import { cronTimes } from "./cron-times.ts";
 
 const at = (text: string): number => Date.parse(text);
 

@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/client";
 import { Cron } from "croner";
-import { forCroner } from "./cron-dialects.js";
+import { EngineError } from "../../base/errors.ts";
+import { forCroner } from "./cron-dialects.ts";
 
 /** The times that match a cron expression, in Unix milliseconds. They are whole seconds. */
 export interface CronTimes {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { cronTimes } from "./cron-times.js";
-import { type Decision, decide, type Situation } from "./decide.js";
+import { cronTimes } from "./cron-times.ts";
+import { type Decision, decide, type Situation } from "./decide.ts";
 
 const times = cronTimes("0 * * * *", "UTC");
 const at = (hours: number, minutes = 0): number => Date.UTC(2026, 0, 1, hours, minutes);

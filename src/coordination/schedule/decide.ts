@@ -1,6 +1,6 @@
-import type { CronTimes } from "./cron-times.js";
-import { type Span, wasRun } from "./run-times.js";
-import type { ScheduleRecord } from "./schedule-record.js";
+import type { CronTimes } from "./cron-times.ts";
+import { type Span, wasRun } from "./run-times.ts";
+import type { ScheduleRecord } from "./schedule-record.ts";
 
 export interface Situation {
   /** The stored record, or `undefined` if no process has started the schedule yet. */

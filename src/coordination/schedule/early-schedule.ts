@@ -1,9 +1,9 @@
-import { systemClock } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import type { ClientGate } from "../promised/start-gate.js";
-import { dateMsOf } from "../recipe-ports.js";
-import type { Schedule, SchedulerSetup } from "./scheduler.js";
+import { EngineError } from "../../base/errors.ts";
+import { systemClock } from "../../client/api/system-clock.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import type { ClientGate } from "../promised/start-gate.ts";
+import { dateMsOf } from "../recipe-ports.ts";
+import type { Schedule, SchedulerSetup } from "./scheduler.ts";
 
 type Setup = Pick<SchedulerSetup, "what" | "times" | "reports" | "signal">;
 

@@ -1,10 +1,10 @@
-import type { RangeOptions } from "@d-engine/client";
-import type { CoordinationClient } from "../coordination-client.js";
-import { keyString } from "../follow/prefix-follower.js";
-import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.js";
-import { gateOf } from "../promised/start-gate.js";
-import { dateMsOf, portsOf } from "../recipe-ports.js";
-import { readSchedules, type ScheduleInfo, schedulesRoot } from "./read-schedules.js";
+import type { RangeOptions } from "../../client/api/kv/range.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { keyString } from "../follow/prefix-follower.ts";
+import { checkListing, escapedPrefix, type ListingOptions } from "../listing-options.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { dateMsOf, portsOf } from "../recipe-ports.ts";
+import { readSchedules, type ScheduleInfo, schedulesRoot } from "./read-schedules.ts";
 
 /** The result of `listSchedules`. */
 export interface ScheduleList {

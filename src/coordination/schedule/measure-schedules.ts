@@ -1,9 +1,9 @@
-import type { CoordinationClient } from "../coordination-client.js";
-import { dateMsOf, portsOf } from "../recipe-ports.js";
-import { readScheduleKeys } from "./list-schedules.js";
-import { readSchedules, type ScheduleInfo, schedulesRoot } from "./read-schedules.js";
-import { decodeTotals, type RunTotals } from "./run-totals.js";
-import { decodeRecord } from "./schedule-record.js";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { dateMsOf, portsOf } from "../recipe-ports.ts";
+import { readScheduleKeys } from "./list-schedules.ts";
+import { readSchedules, type ScheduleInfo, schedulesRoot } from "./read-schedules.ts";
+import { decodeTotals, type RunTotals } from "./run-totals.ts";
+import { decodeRecord } from "./schedule-record.ts";
 
 export interface MeasuredSchedule extends ScheduleInfo {
   readonly totals: RunTotals;

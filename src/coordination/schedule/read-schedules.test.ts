@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { readSchedules, schedulesRoot } from "./read-schedules.js";
-import { encodeRecord, type ScheduleState } from "./schedule-record.js";
+import { readSchedules, schedulesRoot } from "./read-schedules.ts";
+import { encodeRecord, type ScheduleState } from "./schedule-record.ts";
 
 const at = (hours: number): number => Date.UTC(2026, 0, 1, hours);
 const ran: ScheduleState = {

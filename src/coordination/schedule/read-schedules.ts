@@ -1,9 +1,9 @@
-import { isEngineError } from "@d-engine/core";
-import { type ProcessInfo, processOf } from "../ownership/process-label.js";
-import { recipesRoot } from "../recipe-keys.js";
-import { type CronTimes, cronTimes } from "./cron-times.js";
-import { nextOpen } from "./decide.js";
-import { decodeRecord, type ScheduleRecord } from "./schedule-record.js";
+import { isEngineError } from "../../base/errors.ts";
+import { type ProcessInfo, processOf } from "../ownership/process-label.ts";
+import { recipesRoot } from "../recipe-keys.ts";
+import { type CronTimes, cronTimes } from "./cron-times.ts";
+import { nextOpen } from "./decide.ts";
+import { decodeRecord, type ScheduleRecord } from "./schedule-record.ts";
 
 /** Key prefix of all schedules. */
 export const schedulesRoot = `${recipesRoot}schedule/`;

@@ -1,15 +1,18 @@
-import type { TxnResult, TxnStep } from "@d-engine/client";
-import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import { isEngineError, sleep, type Timer } from "@d-engine/core";
-import { keyString } from "../follow/prefix-follower.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import type { SharedLease } from "../ownership/shared-lease.js";
-import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
-import type { RecipePorts } from "../recipe-ports.js";
-import { encodeRequest, REQUEST_LINGER_MS, type StoredRequest } from "./run-request.js";
-import type { FollowedKeys } from "./schedule-followers.js";
-import { encodeRecord, type ScheduleState } from "./schedule-record.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports/clock.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
+import type { TxnResult } from "../../client/api/kv/txn.ts";
+import type { TxnStep } from "../../client/api/kv/txn-steps.ts";
+import { keyString } from "../follow/prefix-follower.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import type { SharedLease } from "../ownership/shared-lease.ts";
+import type { SharedLeasePool } from "../ownership/shared-lease-pool.ts";
+import type { RecipePorts } from "../recipe-ports.ts";
+import { encodeRequest, REQUEST_LINGER_MS, type StoredRequest } from "./run-request.ts";
+import type { FollowedKeys } from "./schedule-followers.ts";
+import { encodeRecord, type ScheduleState } from "./schedule-record.ts";
 
 /** A successful claim on a run. */
 export interface Claim {

@@ -1,5 +1,7 @@
 import { inspect } from "node:util";
-import { type Clock, EngineError, type LogFields, type Logger } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { LogFields, Logger } from "../../base/ports/logger.ts";
 
 export interface RunReportsSetup {
   readonly clock: Clock;

@@ -8,7 +8,7 @@
  * not run while the store is down, so the date is what prevents a run after a long outage. Versions
  * before 0.4.0 ignore the key.
  */
-import type { KeyRecord } from "@d-engine/client";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
 
 export interface RunRequest {
   readonly untilMs: number;

@@ -1,13 +1,16 @@
-import type { KeyRecord, TxnStepResult } from "@d-engine/client";
-import { declareCall, isNumber, isOptions, isSignal } from "@d-engine/client/internal";
-import { EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { type ProcessInfo, processOf } from "../ownership/process-label.js";
-import { gateOf } from "../promised/start-gate.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { dateMsOf, portsOf, type RecipePorts } from "../recipe-ports.js";
-import { decodeRequest, encodeRequest, REQUEST_LINGER_MS } from "./run-request.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { isNumber, isOptions, isSignal } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { TxnStepResult } from "../../client/api/kv/txn-steps.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { type ProcessInfo, processOf } from "../ownership/process-label.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { dateMsOf, portsOf, type RecipePorts } from "../recipe-ports.ts";
+import { decodeRequest, encodeRequest, REQUEST_LINGER_MS } from "./run-request.ts";
 
 /** Options for `runScheduleNow`. */
 export interface RunNowOptions {

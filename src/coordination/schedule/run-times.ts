@@ -1,4 +1,4 @@
-import type { CronTimes } from "./cron-times.js";
+import type { CronTimes } from "./cron-times.ts";
 
 /** An inclusive range of consecutive scheduled times that have run, in Unix milliseconds. */
 export interface Span {

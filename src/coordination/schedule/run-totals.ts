@@ -2,7 +2,7 @@
  * The totals of a schedule's runs. They are part of its record, so they cost no write and count each run
  * once. A process of 0.4.0 drops them, which Prometheus takes for an ordinary reset of the counters.
  */
-import { addDuration, countsIn, type Durations } from "../internal/durations.js";
+import { addDuration, countsIn, type Durations } from "../internal/durations.ts";
 
 /** In the order in which they are stored. */
 export const RUN_OUTCOMES = ["done", "failed", "timed out", "stopped"] as const;

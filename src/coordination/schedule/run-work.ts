@@ -1,9 +1,10 @@
 import { inspect } from "node:util";
-import { type Clock, sleep } from "@d-engine/core";
-import type { RunReports } from "./run-reports.js";
-import { RunSignal } from "./run-signal.js";
-import type { RunOutcome } from "./schedule-record.js";
-import type { ScheduledRun } from "./scheduled-run.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { RunReports } from "./run-reports.ts";
+import { RunSignal } from "./run-signal.ts";
+import type { RunOutcome } from "./schedule-record.ts";
+import type { ScheduledRun } from "./scheduled-run.ts";
 
 export interface RunWorkSetup {
   readonly clock: Clock;

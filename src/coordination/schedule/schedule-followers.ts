@@ -1,9 +1,9 @@
-import type { KeyRecord } from "@d-engine/client";
-import { type EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.js";
-import { isAccessError } from "../internal/passing-errors.js";
-import { internalsOf, portsOf } from "../recipe-ports.js";
+import { type EngineError, isEngineError } from "../../base/errors.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { PrefixFollower, type RecordChange } from "../follow/prefix-follower.ts";
+import { isAccessError } from "../internal/passing-errors.ts";
+import { internalsOf, portsOf } from "../recipe-ports.ts";
 
 /** A schedule whose keys are followed. */
 export interface FollowedSchedule {

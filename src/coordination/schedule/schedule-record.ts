@@ -1,6 +1,6 @@
-import type { KeyRecord } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import type { Span } from "./run-times.js";
+import { EngineError } from "../../base/errors.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { Span } from "./run-times.ts";
 
 /** How a run ended. */
 export type RunOutcome = "done" | "failed" | "timed out";

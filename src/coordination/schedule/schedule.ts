@@ -1,6 +1,5 @@
+import { checkTimeout } from "../../base/check-timeout.ts";
 import {
-  declareCall,
-  inCleanContext,
   isBoolean,
   isFunction,
   isNumber,
@@ -8,22 +7,23 @@ import {
   isOptions,
   isSignal,
   isText,
-} from "@d-engine/client/internal";
-import { checkTimeout } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { PartHealth } from "../internal/part-health.js";
-import { positive } from "../map/map-options.js";
-import { checkLeaseTtl, leasePoolOf } from "../ownership/shared-lease-pool.js";
-import { gateOf } from "../promised/start-gate.js";
-import { absentClient } from "../promised/with-client.js";
-import { recipeChecks } from "../recipe-checks.js";
-import { recipePrefix } from "../recipe-keys.js";
-import { loggerOf, portsOf } from "../recipe-ports.js";
-import { cronTimes } from "./cron-times.js";
-import { EarlySchedule } from "./early-schedule.js";
-import { RunReports } from "./run-reports.js";
-import type { ScheduledRun } from "./scheduled-run.js";
-import { type Schedule, Scheduler } from "./scheduler.js";
+} from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { inCleanContext } from "../../client/api/clean-context.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { PartHealth } from "../internal/part-health.ts";
+import { positive } from "../map/map-options.ts";
+import { checkLeaseTtl, leasePoolOf } from "../ownership/shared-lease-pool.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { absentClient } from "../promised/with-client.ts";
+import { recipeChecks } from "../recipe-checks.ts";
+import { recipePrefix } from "../recipe-keys.ts";
+import { loggerOf, portsOf } from "../recipe-ports.ts";
+import { cronTimes } from "./cron-times.ts";
+import { EarlySchedule } from "./early-schedule.ts";
+import { RunReports } from "./run-reports.ts";
+import type { ScheduledRun } from "./scheduled-run.ts";
+import { type Schedule, Scheduler } from "./scheduler.ts";
 
 /** Options for `schedule`. */
 export interface ScheduleOptions {

@@ -1,24 +1,26 @@
-import type { KeyRecord } from "@d-engine/client";
-import { type Backoff, EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { towardDate } from "../internal/date-alarm.js";
-import { LazySignal } from "../internal/lazy-signal.js";
-import type { PartHealth } from "../internal/part-health.js";
-import { isAccessError, isPassing } from "../internal/passing-errors.js";
-import { retryBackoff } from "../internal/retry-backoff.js";
-import { registerCopy } from "../internal/running-copies.js";
-import type { SharedLeasePool } from "../ownership/shared-lease-pool.js";
-import { dateMsOf, internalsOf, type RecipePorts, runningOn, scopeOf } from "../recipe-ports.js";
-import type { CronTimes } from "./cron-times.js";
-import { type Decision, decide, nextOpen } from "./decide.js";
-import { type Claim, RunKeys } from "./run-keys.js";
-import type { RunReports } from "./run-reports.js";
-import { openRequest, type StoredRequest } from "./run-request.js";
-import { withRun } from "./run-times.js";
-import { withOutcome } from "./run-totals.js";
-import { runWork } from "./run-work.js";
-import { type FollowedSchedule, followersOf } from "./schedule-followers.js";
-import { decodeRecord, type ScheduleRecord, type ScheduleState } from "./schedule-record.js";
-import type { ScheduledRun } from "./scheduled-run.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports/clock.ts";
+import type { Backoff } from "../../base/timing/backoff.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import { towardDate } from "../internal/date-alarm.ts";
+import { LazySignal } from "../internal/lazy-signal.ts";
+import type { PartHealth } from "../internal/part-health.ts";
+import { isAccessError, isPassing } from "../internal/passing-errors.ts";
+import { retryBackoff } from "../internal/retry-backoff.ts";
+import { registerCopy } from "../internal/running-copies.ts";
+import type { SharedLeasePool } from "../ownership/shared-lease-pool.ts";
+import { dateMsOf, internalsOf, type RecipePorts, runningOn, scopeOf } from "../recipe-ports.ts";
+import type { CronTimes } from "./cron-times.ts";
+import { type Decision, decide, nextOpen } from "./decide.ts";
+import { type Claim, RunKeys } from "./run-keys.ts";
+import type { RunReports } from "./run-reports.ts";
+import { openRequest, type StoredRequest } from "./run-request.ts";
+import { withRun } from "./run-times.ts";
+import { withOutcome } from "./run-totals.ts";
+import { runWork } from "./run-work.ts";
+import { type FollowedSchedule, followersOf } from "./schedule-followers.ts";
+import { decodeRecord, type ScheduleRecord, type ScheduleState } from "./schedule-record.ts";
+import type { ScheduledRun } from "./scheduled-run.ts";
 
 /** A schedule that this process takes part in. */
 export interface Schedule extends AsyncDisposable {

@@ -1,11 +1,12 @@
-import { declareCall, isFunction, isOptions } from "@d-engine/client/internal";
-import type { CoordinationClient } from "../coordination-client.js";
-import { heldByCaller } from "../internal/task.js";
-import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.js";
-import type { Lock } from "../lock/held.js";
-import { waits, withClient } from "../promised/with-client.js";
-import { QueueKeys } from "../queue/queue-keys.js";
-import { recipeChecks } from "../recipe-checks.js";
+import { isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { heldByCaller } from "../internal/task.ts";
+import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.ts";
+import type { Lock } from "../lock/held.ts";
+import { waits, withClient } from "../promised/with-client.ts";
+import { QueueKeys } from "../queue/queue-keys.ts";
+import { recipeChecks } from "../recipe-checks.ts";
 
 const options = isOptions<AcquireOptions>(ACQUIRE_CHECKS);
 const checkSemaphore = declareCall("semaphore", recipeChecks);

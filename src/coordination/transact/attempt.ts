@@ -1,24 +1,21 @@
-import type { Bytes, CallOptions, KeySelection, KeyValue, TxnStep } from "@d-engine/client";
+import { EngineError, isEngineError } from "../../base/errors.ts";
 import {
   checkOf,
-  declareCall,
   isBoolean,
   isBytes,
-  isFull,
-  isKeys,
-  isLease,
   isNumber,
   isOneOf,
   isOptions,
-  isTime,
-  leaseIdOf,
-  type TxnParts,
-  toBytes,
-  toText,
-  txnParts,
-} from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
+} from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { Bytes, CallOptions, KeyValue } from "../../client/api/client-types.ts";
+import { isKeys, type KeySelection } from "../../client/api/key-selection.ts";
+import { isLease, leaseIdOf } from "../../client/api/kv/lease.ts";
+import { isTime } from "../../client/api/kv/ttl.ts";
+import { type TxnParts, type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { isFull } from "../../client/api/retry.ts";
+import { toBytes, toText } from "../../client/api/to-bytes.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
 import {
   after,
   bytesOf,
@@ -27,16 +24,16 @@ import {
   type Span,
   selectionOf,
   spanOfSelection,
-} from "./key-spans.js";
-import type { Carrier, Footprint } from "./shared-commits.js";
-import { SnapshotReads } from "./snapshot-reads.js";
+} from "./key-spans.ts";
+import type { Carrier, Footprint } from "./shared-commits.ts";
+import { SnapshotReads } from "./snapshot-reads.ts";
 import type {
   Transaction,
   TransactionPutOptions,
   TransactionRange,
   TransactionRangeOptions,
-} from "./transaction.js";
-import type { Turn } from "./turn.js";
+} from "./transaction.ts";
+import type { Turn } from "./turn.ts";
 
 export const isLimit = checkOf("a positive integer", (value) => {
   return Number.isSafeInteger(value) && Number(value) >= 1;

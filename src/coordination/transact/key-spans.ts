@@ -1,5 +1,6 @@
-import type { Bytes, KeySelection } from "@d-engine/client";
-import { spanOf, toBytes } from "@d-engine/client/internal";
+import type { Bytes } from "../../client/api/client-types.ts";
+import { type KeySelection, spanOf } from "../../client/api/key-selection.ts";
+import { toBytes } from "../../client/api/to-bytes.ts";
 
 /** The keys from `from` up to `to`, exclusive. Keys are strings with one character per byte. */
 export interface Span {

@@ -1,8 +1,8 @@
-import type { CallOptions, TxnStep } from "@d-engine/client";
-import { type TxnParts, txnParts } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { Turn } from "./turn.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { type TxnParts, type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { Turn } from "./turn.ts";
 
 /** The keys that a commit depends on and changes. */
 export interface Footprint {

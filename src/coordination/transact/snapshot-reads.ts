@@ -1,15 +1,12 @@
-import type {
-  CallOptions,
-  KeyRange,
-  KeyRecord,
-  KeySelection,
-  RangeOptions,
-  TxnCondition,
-} from "@d-engine/client";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { hasReplica, readReplica } from "../internal/local-reads.js";
-import { after, beyond, bytesOf, contains, nameOf, type Span, selectionOf } from "./key-spans.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { KeyRange, RangeOptions } from "../../client/api/kv/range.ts";
+import type { TxnCondition } from "../../client/api/kv/txn-steps.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { hasReplica, readReplica } from "../internal/local-reads.ts";
+import { after, beyond, bytesOf, contains, nameOf, type Span, selectionOf } from "./key-spans.ts";
 
 type Page = Pick<KeyRange, "entries" | "count" | "more">;
 

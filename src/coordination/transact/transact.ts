@@ -1,24 +1,22 @@
-import type { CallOptions } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  CALL_CHECKS,
-  declareCall,
-  isFunction,
-  isOptions,
-  restacked,
-} from "@d-engine/client/internal";
-import { abortable, checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { isPassing } from "../internal/passing-errors.js";
-import { spread } from "../internal/retry-backoff.js";
-import { underTransaction } from "../internal/scopes.js";
-import { gateOf } from "../promised/start-gate.js";
-import { isClient } from "../recipe-checks.js";
-import { pausedMsOf, runningOn } from "../recipe-ports.js";
-import { Attempt } from "./attempt.js";
-import type { Carrier } from "./shared-commits.js";
-import type { Transaction } from "./transaction.js";
-import { Turn } from "./turn.js";
+import { checkTimeout } from "../../base/check-timeout.ts";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { abortable, sleep } from "../../base/timing/sleep.ts";
+import { isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { restacked } from "../../client/api/traced.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { isPassing } from "../internal/passing-errors.ts";
+import { spread } from "../internal/retry-backoff.ts";
+import { underTransaction } from "../internal/scopes.ts";
+import { gateOf } from "../promised/start-gate.ts";
+import { isClient } from "../recipe-checks.ts";
+import { pausedMsOf, runningOn } from "../recipe-ports.ts";
+import { Attempt } from "./attempt.ts";
+import type { Carrier } from "./shared-commits.ts";
+import type { Transaction } from "./transaction.ts";
+import { Turn } from "./turn.ts";
 
 /** Options for `transact`. */
 export interface TransactOptions extends CallOptions {

@@ -1,4 +1,6 @@
-import type { Bytes, KeySelection, KeyValue, PutOptions } from "@d-engine/client";
+import type { Bytes, KeyValue } from "../../client/api/client-types.ts";
+import type { PutOptions } from "../../client/api/engine-client.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
 
 /** The lifetime of a key that a transaction puts. See `PutOptions`. */
 export type TransactionPutOptions = Pick<PutOptions, "ttlMs" | "expiresAt" | "lease" | "keepLease">;

@@ -1,9 +1,11 @@
 import { randomInt } from "node:crypto";
-import type { CallOptions, TxnCondition, TxnResult } from "@d-engine/client";
-import { AbstractKvClient, type TxnParts } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
-import type { CoordinationClient } from "../coordination-client.js";
-import { internalsOf } from "../recipe-ports.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { TxnResult } from "../../client/api/kv/txn.ts";
+import type { TxnCondition, TxnParts } from "../../client/api/kv/txn-steps.ts";
+import type { CoordinationClient } from "../coordination-client.ts";
+import { internalsOf } from "../recipe-ports.ts";
 
 /**
  * Commits the attempts of one loop that reads, compares and retries, so that the loop takes turns

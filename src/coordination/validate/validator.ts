@@ -1,11 +1,11 @@
-import { EngineError } from "@d-engine/core";
-import { type Check, checked, type Parser } from "../map/codec.js";
+import { EngineError } from "../../base/errors.ts";
+import { type Check, checked, type Parser } from "../map/codec.ts";
 import {
   describeIssues,
   isStandardSchema,
   type StandardSchema,
   type Validation,
-} from "./standard-schema.js";
+} from "./standard-schema.ts";
 
 /**
  * Validates values, and gives them their type. The options `schema` and `check` both accept it:

@@ -1,9 +1,10 @@
-import { isEngineError } from "@d-engine/core";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { AuthenticateRequestSchema, AuthenticateResponseSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
+import { isEngineError } from "../../base/errors.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { AuthenticateRequestSchema, AuthenticateResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
 
 /** Exchanges a password for a token. Native d-engine clients get the same tokens. */
 export function serveAuthenticate(etcd: EtcdNode): ServeUnary {

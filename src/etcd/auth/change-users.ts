@@ -1,6 +1,8 @@
-import { keyToString } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { decodeRequest, type ServeUnary, type UsersChange } from "@d-engine/node";
+import { isEngineError } from "../../base/errors.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import type { UsersChange } from "../../member/node/streams/user-accounts.ts";
+import { keyToString } from "../../wire/codec/key-string.ts";
 import {
   AuthRoleAddRequestSchema,
   AuthRoleDeleteRequestSchema,
@@ -13,12 +15,12 @@ import {
   AuthUserRevokeRoleRequestSchema,
   type Permission,
   Permission_Type as Type,
-} from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { spanOf } from "../kv/spans.js";
-import { atLeader } from "../leader/at-leader.js";
-import { type Verdict, verdictOf } from "./verdicts.js";
+} from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { spanOf } from "../kv/spans.ts";
+import { atLeader } from "../leader/at-leader.ts";
+import { type Verdict, verdictOf } from "./verdicts.ts";
 
 interface Wanted extends Partial<Omit<UsersChange, "kind" | "change" | "etcd">> {
   readonly password?: string;

@@ -1,7 +1,8 @@
-import { stringToKey } from "@d-engine/codec";
-import { type AuthRole, type AuthState, ROOT_ROLE } from "@d-engine/kv";
-import { accessOf, decodeRequest, type ServeUnary, type UnaryRequest } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
+import { accessOf } from "../../member/node/kv-node/caller.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary, UnaryRequest } from "../../member/node/streams/served-call.ts";
+import { type AuthRole, type AuthState, ROOT_ROLE } from "../../store/kv/auth/auth-state.ts";
+import { stringToKey } from "../../wire/codec/key-string.ts";
 import {
   AuthRoleGetRequestSchema,
   AuthRoleGetResponseSchema,
@@ -11,10 +12,11 @@ import {
   AuthUserGetResponseSchema,
   AuthUserListResponseSchema,
   Permission_Type as Type,
-} from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { nameOf } from "./change-users.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { nameOf } from "./change-users.ts";
 
 type Caller = UnaryRequest["caller"];
 type ReadHandler = (state: AuthState, request: Uint8Array, caller: Caller) => Uint8Array;

@@ -1,9 +1,9 @@
-import { Auth, Cluster, KV, Lease } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { resolved } from "../../../node/src/driver/testing/outcome.js";
-import { startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { resolved } from "../../member/node/driver/testing/outcome.ts";
+import { startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { Auth, Cluster, KV, Lease } from "../../wire/proto/etcd.ts";
 
 const { method } = Auth;
 const key = Buffer.from("a");

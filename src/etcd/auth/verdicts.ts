@@ -1,7 +1,8 @@
-import { assertNever } from "@d-engine/core";
-import { type AuthRole, type AuthState, ROOT_ROLE, spanRange } from "@d-engine/kv";
-import type { UsersChange } from "@d-engine/node";
-import type { RefusalName } from "../errors.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { UsersChange } from "../../member/node/streams/user-accounts.ts";
+import { type AuthRole, type AuthState, ROOT_ROLE } from "../../store/kv/auth/auth-state.ts";
+import { spanRange } from "../../store/kv/prefix-range.ts";
+import type { RefusalName } from "../errors.ts";
 
 /** The user that must exist before etcd enables authentication. The root role has the same name. */
 const rootUser = ROOT_ROLE;

@@ -1,9 +1,9 @@
-import { runToCompletion } from "@d-engine/kv";
 import { expect, it } from "vitest";
-import { BoltFile } from "./bolt-file.js";
-import { BoltReader } from "./bolt-reader.js";
-import { PAGE_BYTES, PAGE_KIND } from "./format.js";
-import { leafElement } from "./pages.js";
+import { runToCompletion } from "../../store/kv/parts.ts";
+import { BoltFile } from "./bolt-file.ts";
+import { BoltReader } from "./bolt-reader.ts";
+import { PAGE_BYTES, PAGE_KIND } from "./format.ts";
+import { leafElement } from "./pages.ts";
 
 /** Returns the number of children of each branch page. */
 function branchSizes(file: Buffer): number[] {

@@ -1,7 +1,7 @@
-import { invariant } from "@d-engine/core";
-import { BranchLevels, PageSpace } from "./branch-levels.js";
-import { PAGE_BYTES } from "./format.js";
-import { bucketElement, firstPages, LeafBuilder, type LeafElement, LeafMeasure } from "./pages.js";
+import { invariant } from "../../base/invariant.ts";
+import { BranchLevels, PageSpace } from "./branch-levels.ts";
+import { PAGE_BYTES } from "./format.ts";
+import { bucketElement, firstPages, LeafBuilder, type LeafElement, LeafMeasure } from "./pages.ts";
 
 /** A named key space in a bbolt file. */
 export interface Bucket {

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 import {
   BUCKET_FLAG,
   BUCKET_HEAD_BYTES,
@@ -7,7 +7,7 @@ import {
   metaChecksum,
   PAGE_HEAD_BYTES,
   PAGE_KIND,
-} from "./format.js";
+} from "./format.ts";
 
 /** Random read access to a file. */
 export interface FileBytes {

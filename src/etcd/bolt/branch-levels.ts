@@ -1,5 +1,5 @@
-import { ELEMENT_BYTES, PAGE_BYTES, PAGE_HEAD_BYTES } from "./format.js";
-import { type BranchElement, branchPage, FIRST_PAGES, pagesFor } from "./pages.js";
+import { ELEMENT_BYTES, PAGE_BYTES, PAGE_HEAD_BYTES } from "./format.ts";
+import { type BranchElement, branchPage, FIRST_PAGES, pagesFor } from "./pages.ts";
 
 /** Allocates the file's pages sequentially. */
 export class PageSpace {

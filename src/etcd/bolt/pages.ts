@@ -1,4 +1,4 @@
-import { Writer } from "@d-engine/codec";
+import { Writer } from "../../wire/codec/writer.ts";
 import {
   BUCKET_FLAG,
   BUCKET_HEAD_BYTES,
@@ -8,7 +8,7 @@ import {
   PAGE_BYTES,
   PAGE_HEAD_BYTES,
   PAGE_KIND,
-} from "./format.js";
+} from "./format.ts";
 
 /** A key-value pair in a leaf page. */
 export interface LeafElement {

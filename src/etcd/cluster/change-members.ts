@@ -1,13 +1,14 @@
-import { isEngineError, type Member, type NodeId } from "@d-engine/core";
+import { isEngineError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { addNextMember } from "../../member/node/members/add-next-member.ts";
+import { isSameAddress } from "../../member/node/members/member-place.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
 import {
-  addNextMember,
-  decodeRequest,
-  isSameAddress,
   type ServeUnary,
   StatusError,
   type UnaryRequest,
-} from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
+} from "../../member/node/streams/served-call.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
 import {
   MemberAddRequestSchema,
   MemberAddResponseSchema,
@@ -17,12 +18,13 @@ import {
   MemberRemoveResponseSchema,
   MemberUpdateRequestSchema,
   MemberUpdateResponseSchema,
-} from "@d-engine/proto/etcd";
-import { parseHostPort } from "@d-engine/rpc";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { isListedAsLearner } from "./learners.js";
-import { membersOf } from "./members.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { parseHostPort } from "../../wire/rpc/endpoints.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { isListedAsLearner } from "./learners.ts";
+import { membersOf } from "./members.ts";
 
 type Change = Parameters<EtcdNode["node"]["membership"]["change"]>[0];
 

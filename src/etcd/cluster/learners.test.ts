@@ -1,15 +1,16 @@
-import { EngineError, type NodeId } from "@d-engine/core";
-import { FEATURE_LEVEL } from "@d-engine/node";
-import { Cluster, KV, Maintenance, Watch } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { encodeSystemCommand } from "../../../node/src/driver/membership/system-command.js";
-import { resolved } from "../../../node/src/driver/testing/outcome.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { EngineError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { encodeSystemCommand } from "../../member/node/driver/membership/system-command.ts";
+import { resolved } from "../../member/node/driver/testing/outcome.ts";
 import {
   type Cluster as Nodes,
   startCluster,
   startKvNode,
-} from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
+} from "../../member/node/driver/testing/start-kv-node.ts";
+import { FEATURE_LEVEL } from "../../member/node/kv-node/feature-gate.ts";
+import { Cluster, KV, Maintenance, Watch } from "../../wire/proto/etcd.ts";
 
 const { memberAdd, memberRemove, memberPromote, memberList } = Cluster.method;
 const key = Uint8Array.of(1);

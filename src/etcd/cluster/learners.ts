@@ -1,9 +1,9 @@
-import type { Member } from "@d-engine/core";
-import { decodeRequest } from "@d-engine/node";
-import type { DescMethod } from "@d-engine/proto";
-import { KV, Maintenance, RangeRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import { KV, Maintenance, RangeRequestSchema } from "../../wire/proto/etcd.ts";
+import type { DescMethod } from "../../wire/proto/index.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
 
 type HasNode = Pick<EtcdNode, "node">;
 

@@ -1,8 +1,8 @@
-import type { ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { MemberListResponseSchema } from "@d-engine/proto/etcd";
-import type { EtcdNode } from "../etcd-node.js";
-import { membersOf } from "./members.js";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { MemberListResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { membersOf } from "./members.ts";
 
 export function serveMemberList(etcd: EtcdNode): ServeUnary {
   return async (_request, { authority, caller, headers }) => {

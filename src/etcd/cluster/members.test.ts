@@ -1,11 +1,11 @@
-import { Cluster, Maintenance } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
 import {
   type Cluster as Nodes,
   startCluster,
-} from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
+} from "../../member/node/driver/testing/start-kv-node.ts";
+import { Cluster, Maintenance } from "../../wire/proto/etcd.ts";
 
 const { memberAdd, memberRemove, memberPromote, memberList } = Cluster.method;
 

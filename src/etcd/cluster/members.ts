@@ -1,8 +1,8 @@
-import type { Member } from "@d-engine/core";
-import { addressOf } from "@d-engine/node";
-import type { EtcdNode } from "../etcd-node.js";
-import { isListedAsLearner } from "./learners.js";
-import { decodeProfile } from "./member-profile.js";
+import { addressOf } from "../../member/node/services/cluster-view.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { isListedAsLearner } from "./learners.ts";
+import { decodeProfile } from "./member-profile.ts";
 
 /**
  * Lists the members from this node's applied configuration. A member that was not configured with

@@ -1,5 +1,5 @@
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
 import {
   CampaignRequestSchema,
   CampaignResponseSchema,
@@ -11,10 +11,11 @@ import {
   ProclaimResponseSchema,
   ResignRequestSchema,
   ResignResponseSchema,
-} from "@d-engine/proto/etcd";
-import { unknown } from "../errors.js";
-import { createdAt, Queue, type QueueSetup } from "../lock/queue.js";
-import type { OnBehalf } from "../own-calls.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { unknown } from "../errors.ts";
+import { createdAt, Queue, type QueueSetup } from "../lock/queue.ts";
+import type { OnBehalf } from "../own-calls.ts";
 
 /** Responds once the caller is the leader, that is, first in the queue. */
 export function serveCampaign(setup: QueueSetup): ServeUnary {

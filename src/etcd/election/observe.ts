@@ -1,18 +1,20 @@
-import { type KvEvent, type LeaseNames, pairOf } from "@d-engine/kv";
-import {
-  decodeLastingRequest,
-  type ServedCall,
-  type ServedStream,
-  type ServeStream,
-} from "@d-engine/node";
-import { create, type MessageInitShape, toBinary } from "@d-engine/proto";
+import { decodeLastingRequest } from "../../member/node/streams/decode-request.ts";
+import type {
+  ServedCall,
+  ServedStream,
+  ServeStream,
+} from "../../member/node/streams/served-call.ts";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import { pairOf } from "../../store/kv/query/read-range.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
 import {
   type KeyValueSchema,
   LeaderRequestSchema,
   LeaderResponseSchema,
-} from "@d-engine/proto/etcd";
-import { toEtcdTextError } from "../errors.js";
-import { Queue, type QueueSetup } from "../lock/queue.js";
+} from "../../wire/proto/etcd.ts";
+import { create, type MessageInitShape, toBinary } from "../../wire/proto/index.ts";
+import { toEtcdTextError } from "../errors.ts";
+import { Queue, type QueueSetup } from "../lock/queue.ts";
 
 /** Streams the current leader, then every change of leader or value. */
 export function serveObserve(setup: QueueSetup): ServeStream {

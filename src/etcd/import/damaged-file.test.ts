@@ -1,12 +1,12 @@
-import { isEngineError } from "@d-engine/core";
-import { runToCompletion } from "@d-engine/kv";
-import { create, toBinary } from "@d-engine/proto";
-import { KeyValueSchema, StoredLeaseSchema } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
-import { BoltFile } from "../bolt/bolt-file.js";
-import { PAGE_BYTES, PAGE_KIND } from "../bolt/format.js";
-import { leafElement } from "../bolt/pages.js";
-import { readEtcdState } from "./etcd-state.js";
+import { isEngineError } from "../../base/errors.ts";
+import { runToCompletion } from "../../store/kv/parts.ts";
+import { KeyValueSchema, StoredLeaseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { BoltFile } from "../bolt/bolt-file.ts";
+import { PAGE_BYTES, PAGE_KIND } from "../bolt/format.ts";
+import { leafElement } from "../bolt/pages.ts";
+import { readEtcdState } from "./etcd-state.ts";
 
 type Entry = readonly [key: Uint8Array, value: Uint8Array];
 

@@ -1,6 +1,6 @@
-import { type DescMessage, fromBinary, type MessageShape } from "@d-engine/proto";
-import { BoltReader, corrupt, type FileBytes, notOfEtcd } from "../bolt/bolt-reader.js";
-import { LOGINS_BUCKET } from "../snapshot/logins-bucket.js";
+import { type DescMessage, fromBinary, type MessageShape } from "../../wire/proto/index.ts";
+import { BoltReader, corrupt, type FileBytes, notOfEtcd } from "../bolt/bolt-reader.ts";
+import { LOGINS_BUCKET } from "../snapshot/logins-bucket.ts";
 
 /** The buckets that an import reads, besides `key`, and those that it ignores. */
 const imported = ["lease", "meta", "authUsers", "authRoles"];

@@ -1,15 +1,17 @@
-import { InboundStream } from "@d-engine/client/internal";
-import { type Clock, EngineError, type EngineErrorCode, isEngineError } from "@d-engine/core";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { Auth, KV } from "@d-engine/proto/etcd";
+import { EngineError, type EngineErrorCode, isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { InboundStream } from "../../client/connections/inbound-stream.ts";
+import { Auth, KV } from "../../wire/proto/etcd.ts";
 import {
-  CALL_STATUS,
-  type CallEnd,
-  type CallHeaders,
-  callStatusName,
-  type NodeChannel,
-} from "@d-engine/rpc";
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "../../wire/proto/index.ts";
+import { CALL_STATUS, callStatusName } from "../../wire/rpc/call-status.ts";
+import type { CallEnd, CallHeaders, NodeChannel } from "../../wire/rpc/call-types.ts";
 
 /** A method of an etcd service. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {

@@ -1,4 +1,4 @@
-import { BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.js";
+import { BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.ts";
 
 /**
  * Reads the peer URLs of each voting member from an etcd database file.

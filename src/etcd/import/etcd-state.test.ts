@@ -1,9 +1,9 @@
-import { Auth, KV, Lease, Permission_Type as Type } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
-import { Bed } from "../../test/bed.js";
-import { checkedBytes, savedSnapshot } from "../../test/saved-snapshot.js";
-import { planEtcdFile } from "../snapshot/etcd-file.js";
-import { readEtcdState } from "./etcd-state.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { checkedBytes, savedSnapshot } from "../../../test/etcd/saved-snapshot.ts";
+import { Auth, KV, Lease, Permission_Type as Type } from "../../wire/proto/etcd.ts";
+import { planEtcdFile } from "../snapshot/etcd-file.ts";
+import { readEtcdState } from "./etcd-state.ts";
 
 it("reads back everything in a snapshot except the passwords", async () => {
   const bed = await Bed.start();

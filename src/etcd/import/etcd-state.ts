@@ -1,16 +1,16 @@
-import { keyToString } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import {
-  type ForeignLease,
-  type ForeignRecord,
-  type ForeignState,
-  LEASE_KEYS_MOST,
-} from "@d-engine/kv";
-import { type KeyValue, KeyValueSchema, StoredLeaseSchema } from "@d-engine/proto/etcd";
-import { type BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.js";
-import { leaseNamed } from "../lease/lease-ids.js";
-import { decodeRecord, openEtcdFile } from "./etcd-buckets.js";
-import { readEtcdLogins, readEtcdUsers } from "./etcd-users.js";
+import { EngineError } from "../../base/errors.ts";
+import { LEASE_KEYS_MOST } from "../../store/kv/leases/bounds.ts";
+import type {
+  ForeignLease,
+  ForeignRecord,
+  ForeignState,
+} from "../../store/kv/snapshot/foreign-state.ts";
+import { keyToString } from "../../wire/codec/key-string.ts";
+import { type KeyValue, KeyValueSchema, StoredLeaseSchema } from "../../wire/proto/etcd.ts";
+import { type BoltReader, corrupt, type FileBytes } from "../bolt/bolt-reader.ts";
+import { leaseNamed } from "../lease/lease-ids.ts";
+import { decodeRecord, openEtcdFile } from "./etcd-buckets.ts";
+import { readEtcdLogins, readEtcdUsers } from "./etcd-users.ts";
 
 /** The contents of an etcd database file. */
 export interface EtcdState extends ForeignState {

@@ -1,11 +1,17 @@
-import { EngineError } from "@d-engine/core";
-import { type AuthRole, AuthState, type AuthUser, ROOT_ROLE, spanRange } from "@d-engine/kv";
-import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
-import { nameOf, rightOf } from "../auth/change-users.js";
-import { type BoltEntry, type BoltReader, corrupt } from "../bolt/bolt-reader.js";
-import { spanOf } from "../kv/spans.js";
-import { LOGINS_BUCKET, readLoginsBucket } from "../snapshot/logins-bucket.js";
-import { decodeRecord } from "./etcd-buckets.js";
+import { EngineError } from "../../base/errors.ts";
+import {
+  type AuthRole,
+  AuthState,
+  type AuthUser,
+  ROOT_ROLE,
+} from "../../store/kv/auth/auth-state.ts";
+import { spanRange } from "../../store/kv/prefix-range.ts";
+import { StoredRoleSchema, StoredUserSchema } from "../../wire/proto/etcd.ts";
+import { nameOf, rightOf } from "../auth/change-users.ts";
+import { type BoltEntry, type BoltReader, corrupt } from "../bolt/bolt-reader.ts";
+import { spanOf } from "../kv/spans.ts";
+import { LOGINS_BUCKET, readLoginsBucket } from "../snapshot/logins-bucket.ts";
+import { decodeRecord } from "./etcd-buckets.ts";
 
 /**
  * Reads the users and roles with their passwords, and whether authentication is on.

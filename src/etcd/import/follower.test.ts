@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { clusterNumber } from "../wire/header.js";
-import type { EtcdClient } from "./etcd-client.js";
-import { Follower } from "./follower.js";
-import type { RevisionFeed } from "./revision-feed.js";
+import { EngineError } from "../../base/errors.ts";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import { clusterNumber } from "../wire/header.ts";
+import type { EtcdClient } from "./etcd-client.ts";
+import { Follower } from "./follower.ts";
+import type { RevisionFeed } from "./revision-feed.ts";
 
 const copied = { clusterId: "0123456789abcdef", revision: 7 };
 

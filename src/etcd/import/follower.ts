@@ -1,12 +1,13 @@
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import { clusterNumber } from "../wire/header.js";
-import type { EtcdClient } from "./etcd-client.js";
-import { LeaseMirror } from "./lease-mirror.js";
-import { Notifier } from "./notifier.js";
-import { RevisionFeed } from "./revision-feed.js";
-import { RevisionWriter } from "./revision-writer.js";
-import { checkSameKeys } from "./same-keys.js";
-import { type Session, WriteSession } from "./write-session.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { clusterNumber } from "../wire/header.ts";
+import type { EtcdClient } from "./etcd-client.ts";
+import { LeaseMirror } from "./lease-mirror.ts";
+import { Notifier } from "./notifier.ts";
+import { RevisionFeed } from "./revision-feed.ts";
+import { RevisionWriter } from "./revision-writer.ts";
+import { checkSameKeys } from "./same-keys.ts";
+import { type Session, WriteSession } from "./write-session.ts";
 
 export interface FollowerSetup {
   readonly source: EtcdClient;

@@ -1,9 +1,10 @@
-import { type Clock, isEngineError } from "@d-engine/core";
-import { Lease } from "@d-engine/proto/etcd";
-import type { EtcdClient } from "./etcd-client.js";
-import { Notifier } from "./notifier.js";
-import type { Revision } from "./revision-feed.js";
-import { isDelete } from "./revision-txn.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { Lease } from "../../wire/proto/etcd.ts";
+import type { EtcdClient } from "./etcd-client.ts";
+import { Notifier } from "./notifier.ts";
+import type { Revision } from "./revision-feed.ts";
+import { isDelete } from "./revision-txn.ts";
 
 /** TTL in seconds for a lease that has already ended in etcd. Its keys are about to be deleted. */
 const endedTtl = 60n;

@@ -1,9 +1,9 @@
-import type { TxnOperation } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { KV } from "@d-engine/proto/etcd";
-import type { EtcdClient } from "./etcd-client.js";
-import type { Revision } from "./revision-feed.js";
-import { isDelete, operationOf } from "./revision-txn.js";
+import { EngineError } from "../../base/errors.ts";
+import type { TxnOperation } from "../../wire/codec/kv-command.ts";
+import { KV } from "../../wire/proto/etcd.ts";
+import type { EtcdClient } from "./etcd-client.ts";
+import type { Revision } from "./revision-feed.ts";
+import { isDelete, operationOf } from "./revision-txn.ts";
 
 /** The transaction size limit of nodes that serve the etcd API. */
 const operationsMax = 4_096;

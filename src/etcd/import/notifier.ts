@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
 
 /** A condition variable: lets one task wait until another signals it. */
 export class Notifier {

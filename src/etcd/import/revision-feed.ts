@@ -1,7 +1,8 @@
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import { type Event, type KeyValue, Watch, type WatchResponse } from "@d-engine/proto/etcd";
-import { type EtcdClient, everyKey } from "./etcd-client.js";
-import { Notifier } from "./notifier.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { type Event, type KeyValue, Watch, type WatchResponse } from "../../wire/proto/etcd.ts";
+import { type EtcdClient, everyKey } from "./etcd-client.ts";
+import { Notifier } from "./notifier.ts";
 
 /** A change to one key in an etcd revision. */
 export interface Change extends Event {

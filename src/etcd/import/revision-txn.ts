@@ -1,7 +1,8 @@
-import { type Compare, keyToString, type TxnCommand, type TxnOperation } from "@d-engine/codec";
-import { Event_EventType } from "@d-engine/proto/etcd";
-import { leaseNamed } from "../lease/lease-ids.js";
-import type { Change, Revision } from "./revision-feed.js";
+import { keyToString } from "../../wire/codec/key-string.ts";
+import type { Compare, TxnCommand, TxnOperation } from "../../wire/codec/kv-command.ts";
+import { Event_EventType } from "../../wire/proto/etcd.ts";
+import { leaseNamed } from "../lease/lease-ids.ts";
+import type { Change, Revision } from "./revision-feed.ts";
 
 export function isDelete({ type }: Change): boolean {
   return type === Event_EventType.DELETE;

@@ -1,15 +1,15 @@
-import { isEngineError } from "@d-engine/core";
-import { Event_EventType, KV, Watch } from "@d-engine/proto/etcd";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { resolved } from "../../../node/src/driver/testing/outcome.js";
-import { Bed } from "../../test/bed.js";
-import { type Fate, readerOf, sessionOf } from "../../test/bed-target.js";
-import { plain } from "../../test/comparable.js";
-import { everyKey } from "./etcd-client.js";
-import type { Change, Revision } from "./revision-feed.js";
-import { RevisionWriter } from "./revision-writer.js";
-import { WriteSession } from "./write-session.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { type Fate, readerOf, sessionOf } from "../../../test/etcd/bed-target.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { isEngineError } from "../../base/errors.ts";
+import { resolved } from "../../member/node/driver/testing/outcome.ts";
+import { Event_EventType, KV, Watch } from "../../wire/proto/etcd.ts";
+import { everyKey } from "./etcd-client.ts";
+import type { Change, Revision } from "./revision-feed.ts";
+import { RevisionWriter } from "./revision-writer.ts";
+import { WriteSession } from "./write-session.ts";
 
 const keys = fc.integer({ min: 0, max: 5 }).map((n) => Buffer.from(`${n}`));
 const write = fc.record({ keys: fc.uniqueArray(keys, { minLength: 1 }), isDelete: fc.boolean() });

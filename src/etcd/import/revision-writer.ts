@@ -1,9 +1,9 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { EtcdClient } from "./etcd-client.js";
-import { isLong, operationsOf } from "./long-revision.js";
-import type { Change, Revision } from "./revision-feed.js";
-import { marksOf, txnOf } from "./revision-txn.js";
-import type { WriteSession } from "./write-session.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { EtcdClient } from "./etcd-client.ts";
+import { isLong, operationsOf } from "./long-revision.ts";
+import type { Change, Revision } from "./revision-feed.ts";
+import { marksOf, txnOf } from "./revision-txn.ts";
+import type { WriteSession } from "./write-session.ts";
 
 /** Maximum number of transactions in flight. */
 const inFlightMax = 256;

@@ -1,8 +1,8 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { MessageShape } from "@d-engine/proto";
-import { type KeyValue, KV } from "@d-engine/proto/etcd";
-import { type EtcdClient, everyKey } from "./etcd-client.js";
-import { keyAfter } from "./long-revision.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { type KeyValue, KV } from "../../wire/proto/etcd.ts";
+import type { MessageShape } from "../../wire/proto/index.ts";
+import { type EtcdClient, everyKey } from "./etcd-client.ts";
+import { keyAfter } from "./long-revision.ts";
 
 /** Desired page size in bytes. */
 const pageBytes = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
-import { Maintenance } from "@d-engine/proto/etcd";
-import type { EtcdClient } from "./etcd-client.js";
-import { failureOf } from "./revision-feed.js";
+import { EngineError } from "../../base/errors.ts";
+import { Maintenance } from "../../wire/proto/etcd.ts";
+import type { EtcdClient } from "./etcd-client.ts";
+import { failureOf } from "./revision-feed.ts";
 
 /**
  * Streams a snapshot from a running etcd.

@@ -1,6 +1,6 @@
-import type { ClientSession } from "@d-engine/client";
-import type { TxnCommand } from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { ClientSession } from "../../client/api/sessions/client-session.ts";
+import type { TxnCommand } from "../../wire/codec/kv-command.ts";
 
 /** The parts of a client session that the import uses. */
 export type Session = Pick<ClientSession, "execute" | "settle" | "close">;

@@ -1,4 +1,4 @@
-import type { HttpCall } from "@d-engine/node";
+import type { HttpCall } from "../../member/node/streams/http-call.ts";
 
 /**
  * Whether the caller may use the gateway. Clients other than browsers send no origin, or that of

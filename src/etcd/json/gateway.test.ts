@@ -1,7 +1,7 @@
-import type { HttpCall } from "@d-engine/node";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { Bed } from "../../test/bed.js";
-import { jsonGateway } from "./gateway.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import type { HttpCall } from "../../member/node/streams/http-call.ts";
+import { jsonGateway } from "./gateway.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 const a = base64("a");

@@ -1,28 +1,26 @@
+import { UNCHECKED_BYTES_MAX } from "../../member/node/streams/caller-first.ts";
+import type { HttpCall, HttpInput, ServeHttp } from "../../member/node/streams/http-call.ts";
 import {
   type BugListener,
-  type HttpCall,
-  type HttpInput,
   isAnswer,
   type ServedService,
-  type ServeHttp,
   type ServeUnary,
   STREAMED_ANSWER_BYTES,
   StatusError,
-  UNCHECKED_BYTES_MAX,
   type UnaryRequest,
-} from "@d-engine/node";
-import type { DescMethod } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
-import type { Page } from "../pages/page.js";
-import { addCorsHeaders, isOriginAllowed } from "./cors.js";
-import { httpStatusOf, jsonError } from "./json-errors.js";
-import { jsonMessages } from "./json-messages.js";
-import { type InTurns, jsonInParts, streamedJson } from "./json-parts.js";
-import { readJsonRequest } from "./json-requests.js";
-import { JsonStream } from "./json-stream.js";
-import { InvalidJson } from "./json-tokens.js";
-import { canonicalPath, isGatewayPath, isUnimplemented, routeOf } from "./routes.js";
-import { sendStreamed } from "./send-streamed.js";
+} from "../../member/node/streams/served-call.ts";
+import type { DescMethod } from "../../wire/proto/index.ts";
+import { pathOf } from "../../wire/rpc/method-path.ts";
+import type { Page } from "../pages/page.ts";
+import { addCorsHeaders, isOriginAllowed } from "./cors.ts";
+import { httpStatusOf, jsonError } from "./json-errors.ts";
+import { jsonMessages } from "./json-messages.ts";
+import { type InTurns, jsonInParts, streamedJson } from "./json-parts.ts";
+import { readJsonRequest } from "./json-requests.ts";
+import { JsonStream } from "./json-stream.ts";
+import { InvalidJson } from "./json-tokens.ts";
+import { canonicalPath, isGatewayPath, isUnimplemented, routeOf } from "./routes.ts";
+import { sendStreamed } from "./send-streamed.ts";
 
 export interface GatewaySetup {
   readonly services: readonly ServedService[];

@@ -1,5 +1,5 @@
-import { endOf } from "@d-engine/node";
-import { CALL_STATUS } from "@d-engine/rpc";
+import { endOf } from "../../member/node/streams/call-end.ts";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
 
 /** An error in the format of etcd's gateway: the gRPC status code and message. */
 export interface JsonError {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { jsonMessages } from "./json-messages.js";
+import { jsonMessages } from "./json-messages.ts";
 
 const messages = ['{"a":"}\\"{\\\\"}', '{"b":[{}, []]}', "{}", '{"unfinished":'];
 const body = Buffer.from(` ${messages[0]}${messages[1]}\r\n\n${messages[2]} ${messages[3]}`);

@@ -1,6 +1,6 @@
-import { Writer } from "@d-engine/codec";
-import type { HttpInput } from "@d-engine/node";
-import { isJsonSpace } from "./json-tokens.js";
+import type { HttpInput } from "../../member/node/streams/http-call.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { isJsonSpace } from "./json-tokens.ts";
 
 const [quote, backslash] = [0x22, 0x5c];
 const [openArray, closeArray, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];

@@ -1,8 +1,8 @@
-import { runToCompletion } from "@d-engine/kv";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { RangeResponseSchema, TxnResponseSchema, toJson } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
-import { jsonInParts } from "./json-parts.js";
+import { runToCompletion } from "../../store/kv/parts.ts";
+import { RangeResponseSchema, TxnResponseSchema, toJson } from "../../wire/proto/etcd.ts";
+import { create, fromBinary, toBinary } from "../../wire/proto/index.ts";
+import { jsonInParts } from "./json-parts.ts";
 
 const kvs = Array.from({ length: 5_000 }, (_, at) => ({
   ...{ key: Buffer.from(`key "${at}"`), value: new Uint8Array(at % 90), version: 1n },

@@ -1,9 +1,10 @@
-import { Reader } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import type { InParts } from "@d-engine/kv";
-import { type AnswerRest, DECODE_OPTIONS } from "@d-engine/node";
-import { type DescMessage, fromBinary } from "@d-engine/proto";
-import { KeyValueSchema, toJson } from "@d-engine/proto/etcd";
+import { invariant } from "../../base/invariant.ts";
+import { DECODE_OPTIONS } from "../../member/node/streams/decode-request.ts";
+import type { AnswerRest } from "../../member/node/streams/served-call.ts";
+import type { InParts } from "../../store/kv/parts.ts";
+import { Reader } from "../../wire/codec/reader.ts";
+import { KeyValueSchema, toJson } from "../../wire/proto/etcd.ts";
+import { type DescMessage, fromBinary } from "../../wire/proto/index.ts";
 
 /** Characters to write between two yields. */
 const JSON_PART_LENGTH = 128 * 1024;

@@ -1,5 +1,5 @@
-import { runToCompletion } from "@d-engine/kv";
-import { type DescMessage, fromBinary } from "@d-engine/proto";
+import { expect, it } from "vitest";
+import { runToCompletion } from "../../store/kv/parts.ts";
 import {
   CompareSchema,
   MemberRemoveRequestSchema,
@@ -7,9 +7,9 @@ import {
   TxnRequestSchema,
   toJson,
   WatchCreateRequestSchema,
-} from "@d-engine/proto/etcd";
-import { expect, it } from "vitest";
-import { readJsonRequest } from "./json-requests.js";
+} from "../../wire/proto/etcd.ts";
+import { type DescMessage, fromBinary } from "../../wire/proto/index.ts";
+import { readJsonRequest } from "./json-requests.ts";
 
 function read(schema: DescMessage, json: string): unknown {
   const bytes = runToCompletion(readJsonRequest(schema, Buffer.from(json, "latin1")));

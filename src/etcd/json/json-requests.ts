@@ -1,8 +1,8 @@
-import { Writer } from "@d-engine/codec";
-import type { InParts } from "@d-engine/kv";
-import type { DescMessage } from "@d-engine/proto";
-import { JsonTokens } from "./json-tokens.js";
-import { type Field, typeNameOf, type WireValue, wireValueOf } from "./json-values.js";
+import type { InParts } from "../../store/kv/parts.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import type { DescMessage } from "../../wire/proto/index.ts";
+import { JsonTokens } from "./json-tokens.ts";
+import { type Field, typeNameOf, type WireValue, wireValueOf } from "./json-values.ts";
 
 /** Maximum nesting of objects and arrays. A nested transaction takes three levels. */
 export const JSON_DEPTH_MAX = 1_000;

@@ -1,9 +1,10 @@
-import { type HttpCall, PROGRAM } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { Watch, WatchResponseSchema } from "@d-engine/proto/etcd";
 import { describe, expect, it, vi } from "vitest";
-import type { InTurns } from "./json-parts.js";
-import { FED_MESSAGES_MAX, JsonStream } from "./json-stream.js";
+import { PROGRAM } from "../../member/node/kv-node/caller.ts";
+import type { HttpCall } from "../../member/node/streams/http-call.ts";
+import { Watch, WatchResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import type { InTurns } from "./json-parts.ts";
+import { FED_MESSAGES_MAX, JsonStream } from "./json-stream.ts";
 
 const inTurns: InTurns = async (parts) => {
   for (;;) {

@@ -1,9 +1,11 @@
-import { type InParts, runToCompletion } from "@d-engine/kv";
-import { type BugListener, CarriedCall, type HttpCall, isAnswer } from "@d-engine/node";
-import type { DescMethod } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
-import { httpStatusOf, jsonError } from "./json-errors.js";
-import { type InTurns, JSON_WHOLE_BYTES_MAX, jsonInParts } from "./json-parts.js";
+import { CarriedCall } from "../../member/node/streams/carried-call.ts";
+import type { HttpCall } from "../../member/node/streams/http-call.ts";
+import { type BugListener, isAnswer } from "../../member/node/streams/served-call.ts";
+import { type InParts, runToCompletion } from "../../store/kv/parts.ts";
+import type { DescMethod } from "../../wire/proto/index.ts";
+import { pathOf } from "../../wire/rpc/method-path.ts";
+import { httpStatusOf, jsonError } from "./json-errors.ts";
+import { type InTurns, JSON_WHOLE_BYTES_MAX, jsonInParts } from "./json-parts.ts";
 
 const contentType = "application/json";
 

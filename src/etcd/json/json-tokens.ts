@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { StatusError } from "@d-engine/node";
+import { StatusError } from "../../member/node/streams/served-call.ts";
 
 /** A JSON value that is not a container. A number keeps its text, so that no digit is lost. */
 export type JsonScalar =

@@ -1,6 +1,6 @@
-import type { DescMessage } from "@d-engine/proto";
-import { ScalarType } from "@d-engine/proto/etcd";
-import type { JsonScalar } from "./json-tokens.js";
+import { ScalarType } from "../../wire/proto/etcd.ts";
+import type { DescMessage } from "../../wire/proto/index.ts";
+import type { JsonScalar } from "./json-tokens.ts";
 
 export type Field = DescMessage["fields"][number];
 

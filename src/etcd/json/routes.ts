@@ -1,6 +1,15 @@
 import { posix } from "node:path";
-import type { DescMethod } from "@d-engine/proto";
-import { Auth, Cluster, Election, KV, Lease, Lock, Maintenance, Watch } from "@d-engine/proto/etcd";
+import {
+  Auth,
+  Cluster,
+  Election,
+  KV,
+  Lease,
+  Lock,
+  Maintenance,
+  Watch,
+} from "../../wire/proto/etcd.ts";
+import type { DescMethod } from "../../wire/proto/index.ts";
 
 /** Routes, relative to `/v3` (or `/v3beta` for older clients). */
 export const ROUTES: Readonly<Record<string, DescMethod>> = {

@@ -1,6 +1,6 @@
-import type { InParts } from "@d-engine/kv";
-import type { HttpCall } from "@d-engine/node";
-import type { InTurns } from "./json-parts.js";
+import type { HttpCall } from "../../member/node/streams/http-call.ts";
+import type { InParts } from "../../store/kv/parts.ts";
+import type { InTurns } from "./json-parts.ts";
 
 /** Sends a large JSON body, taking each part only when the previous one has been written. */
 export async function sendStreamed(

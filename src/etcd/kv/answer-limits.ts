@@ -1,4 +1,4 @@
-import { StatusError } from "@d-engine/node";
+import { StatusError } from "../../member/node/streams/served-call.ts";
 
 /**
  * Maximum pairs in a response that must be listed in memory before it is sent: a range that is not

@@ -1,14 +1,17 @@
-import type { TxnResult } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { type ReadSource, runToCompletion, spanRange } from "@d-engine/kv";
-import { type Answer, PROGRAM } from "@d-engine/node";
-import type { RangeRequest, TxnRequest } from "@d-engine/proto/etcd";
-import type { EtcdNode, PendingResponse } from "../etcd-node.js";
-import { PART_PAIRS } from "../wire/streamed-pairs.js";
-import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.js";
-import { queryRange } from "./range-pages.js";
-import { type RangeFound, readingOf } from "./read-range.js";
-import { isPast, limitedTo, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.js";
+import { invariant } from "../../base/invariant.ts";
+import { PROGRAM } from "../../member/node/kv-node/caller.ts";
+import type { Answer } from "../../member/node/streams/served-call.ts";
+import { runToCompletion } from "../../store/kv/parts.ts";
+import { spanRange } from "../../store/kv/prefix-range.ts";
+import type { ReadSource } from "../../store/kv/store-state.ts";
+import type { TxnResult } from "../../wire/codec/kv-command.ts";
+import type { RangeRequest, TxnRequest } from "../../wire/proto/etcd.ts";
+import type { EtcdNode, PendingResponse } from "../etcd-node.ts";
+import { PART_PAIRS } from "../wire/streamed-pairs.ts";
+import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.ts";
+import { queryRange } from "./range-pages.ts";
+import { type RangeFound, readingOf } from "./read-range.ts";
+import { isPast, limitedTo, OPERATION_PAIRS, TxnComposer, type TxnState } from "./txn-answer.ts";
 
 /**
  * Builds the response to a transaction that `store` has just applied. For a large response,

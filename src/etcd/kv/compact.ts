@@ -1,10 +1,11 @@
-import { encodeKvWrite } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { CompactionRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { bounded } from "../numbers.js";
+import { isEngineError } from "../../base/errors.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { CompactionRequestSchema } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { bounded } from "../numbers.ts";
 
 /**
  * Discards values that were overwritten or deleted before a revision.

@@ -1,6 +1,6 @@
-import type { Compare, CompareResult, CompareTarget } from "@d-engine/codec";
-import type { Compare as GivenCompare } from "@d-engine/proto/etcd";
-import { spanOf } from "./spans.js";
+import type { Compare, CompareResult, CompareTarget } from "../../wire/codec/kv-command.ts";
+import type { Compare as GivenCompare } from "../../wire/proto/etcd.ts";
+import { spanOf } from "./spans.ts";
 
 /** Compare targets, indexed by enum value, each with the request field that holds its operand. */
 const targets: readonly (readonly [CompareTarget, GivenCompare["targetUnion"]["case"]])[] = [

@@ -1,12 +1,13 @@
-import { encodeKvWrite } from "@d-engine/codec";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { DeleteRangeRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import { type EtcdNode, finishResponse } from "../etcd-node.js";
-import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.js";
-import { checkStillReader } from "./put.js";
-import { checkReader, spanOf } from "./spans.js";
-import { previousPairs } from "./txn-answer.js";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { DeleteRangeRequestSchema } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import { type EtcdNode, finishResponse } from "../etcd-node.ts";
+import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.ts";
+import { checkStillReader } from "./put.ts";
+import { checkReader, spanOf } from "./spans.ts";
+import { previousPairs } from "./txn-answer.ts";
 
 /** Deletes a range of keys in one revision. An empty range creates no revision. */
 export function serveDeleteRange(etcd: EtcdNode): ServeUnary {

@@ -1,15 +1,16 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { resolved } from "../../member/node/driver/testing/outcome.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
 import {
   Cluster,
   KV,
   Maintenance,
   RangeRequest_SortOrder,
   RangeRequest_SortTarget,
-} from "@d-engine/proto/etcd";
-import { beforeEach, describe, expect, it, vi } from "vitest";
-import { resolved } from "../../../node/src/driver/testing/outcome.js";
-import { Bed } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
+} from "../../wire/proto/etcd.ts";
 
 const { put, range, deleteRange, txn, compact } = KV.method;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

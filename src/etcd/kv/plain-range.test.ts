@@ -1,10 +1,10 @@
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { RangeRequestSchema } from "@d-engine/proto/etcd";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { plainRangeOf } from "./plain-range.js";
-import { checkRange } from "./range-query.js";
-import { readingOf } from "./read-range.js";
+import { RangeRequestSchema } from "../../wire/proto/etcd.ts";
+import { create, fromBinary, toBinary } from "../../wire/proto/index.ts";
+import { plainRangeOf } from "./plain-range.ts";
+import { checkRange } from "./range-query.ts";
+import { readingOf } from "./read-range.ts";
 
 const fewBytes = fc.uint8Array({ maxLength: 2, max: 1 });
 const plainFields = {

@@ -1,5 +1,7 @@
-import { CodecError, Reader, type SelectiveRangeQuery } from "@d-engine/codec";
-import { spanOf } from "./spans.js";
+import { CodecError } from "../../wire/codec/codec-error.ts";
+import type { SelectiveRangeQuery } from "../../wire/codec/kv-command.ts";
+import { Reader } from "../../wire/codec/reader.ts";
+import { spanOf } from "./spans.ts";
 
 /** A range in key order with no revision filters. */
 export interface PlainRange {

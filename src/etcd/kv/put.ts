@@ -1,11 +1,18 @@
-import { encodeKvWrite, type PutCommand, varintSize, Writer } from "@d-engine/codec";
-import { PlainPut, pairOf, type ReadSource, type WriteOutcome } from "@d-engine/kv";
-import { type Answer, decodeRequest, type ServeUnary } from "@d-engine/node";
-import { type PutRequest, PutRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import { type EtcdNode, readRevokedError } from "../etcd-node.js";
-import { leaseNamed } from "../lease/lease-ids.js";
-import { checkReader } from "./spans.js";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { Answer, ServeUnary } from "../../member/node/streams/served-call.ts";
+import { PlainPut } from "../../store/kv/plain-put.ts";
+import { pairOf } from "../../store/kv/query/read-range.ts";
+import type { ReadSource } from "../../store/kv/store-state.ts";
+import type { WriteOutcome } from "../../store/kv/write-outcome.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import { varintSize } from "../../wire/codec/wire-type.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { type PutRequest, PutRequestSchema } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import { type EtcdNode, readRevokedError } from "../etcd-node.ts";
+import { leaseNamed } from "../lease/lease-ids.ts";
+import { checkReader } from "./spans.ts";
 
 /** Serves Put. A request with only a key and a value is copied to the log without decoding. */
 export function servePut(etcd: EtcdNode): ServeUnary {

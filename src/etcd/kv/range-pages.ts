@@ -1,12 +1,14 @@
-import type { KvPair, SelectiveRangeQuery } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { recordsInParts, revisionRefusal, shortSpan, spanRange } from "@d-engine/kv";
-import { PROGRAM } from "@d-engine/node";
-import { refusal } from "../errors.js";
-import type { CallOptions, EtcdNode } from "../etcd-node.js";
-import { PART_PAIRS, PIECE_BYTES } from "../wire/streamed-pairs.js";
-import type { RangeFound } from "./read-range.js";
-import { checkReader } from "./spans.js";
+import { isEngineError } from "../../base/errors.ts";
+import { PROGRAM } from "../../member/node/kv-node/caller.ts";
+import { revisionRefusal } from "../../store/kv/history/revision-refusals.ts";
+import { shortSpan, spanRange } from "../../store/kv/prefix-range.ts";
+import { recordsInParts } from "../../store/kv/query-in-parts.ts";
+import type { KvPair, SelectiveRangeQuery } from "../../wire/codec/kv-command.ts";
+import { refusal } from "../errors.ts";
+import type { CallOptions, EtcdNode } from "../etcd-node.ts";
+import { PART_PAIRS, PIECE_BYTES } from "../wire/streamed-pairs.ts";
+import type { RangeFound } from "./read-range.ts";
+import { checkReader } from "./spans.ts";
 
 type ReadPage = (query: SelectiveRangeQuery) => Promise<RangeFound>;
 

@@ -1,9 +1,13 @@
-import type { RangeSelection, SelectiveRangeQuery, SortTarget } from "@d-engine/codec";
-import { shortSpan } from "@d-engine/kv";
-import { type RangeRequest, RangeRequest_SortOrder } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import { bounded } from "../numbers.js";
-import { spanOf } from "./spans.js";
+import { shortSpan } from "../../store/kv/prefix-range.ts";
+import type {
+  RangeSelection,
+  SelectiveRangeQuery,
+  SortTarget,
+} from "../../wire/codec/kv-command.ts";
+import { type RangeRequest, RangeRequest_SortOrder } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import { bounded } from "../numbers.ts";
+import { spanOf } from "./spans.ts";
 
 /** Indexed by `SortTarget` enum value. */
 const sortTargets: readonly SortTarget[] = [

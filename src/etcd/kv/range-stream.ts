@@ -1,19 +1,19 @@
-import { Writer } from "@d-engine/codec";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import { sendPieces } from "../../member/node/streams/send-pieces.ts";
 import {
-  decodeRequest,
   type ServedCall,
   type ServeStream,
   StatusError,
-  sendPieces,
   wholeBody,
-} from "@d-engine/node";
-import { RangeRequestSchema } from "@d-engine/proto/etcd";
-import { toEtcdError } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { beginNested, nestedSize } from "../wire/key-values.js";
-import { PairEncoder } from "../wire/streamed-pairs.js";
-import { RangePages } from "./range-pages.js";
-import { checkRange, rangeQueryOf } from "./range-query.js";
+} from "../../member/node/streams/served-call.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { RangeRequestSchema } from "../../wire/proto/etcd.ts";
+import { toEtcdError } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { beginNested, nestedSize } from "../wire/key-values.ts";
+import { PairEncoder } from "../wire/streamed-pairs.ts";
+import { RangePages } from "./range-pages.ts";
+import { checkRange, rangeQueryOf } from "./range-query.ts";
 
 /**
  * Serves RangeStream: one range at one revision, in messages that merge into Range's response. Only

@@ -1,20 +1,20 @@
-import type { SelectiveRangeQuery } from "@d-engine/codec";
+import { queryAnswerBytes } from "../../member/node/kv-node/answer-bytes.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
 import {
   type Answer,
-  decodeRequest,
-  queryAnswerBytes,
   type ServeUnary,
   STREAMED_ANSWER_BYTES,
   type UnaryRequest,
-} from "@d-engine/node";
-import { RangeRequestSchema } from "@d-engine/proto/etcd";
-import type { EtcdNode } from "../etcd-node.js";
-import { measurePairs, PART_PAIRS, PairEncoder } from "../wire/streamed-pairs.js";
-import { LISTED_PAIRS_MAX, tooManyListed } from "./answer-limits.js";
-import { type PlainRange, plainRangeOf } from "./plain-range.js";
-import { queryRange, RangePages } from "./range-pages.js";
-import { checkRange } from "./range-query.js";
-import { deferringValues, type RangeFound, type RangeReading, readingOf } from "./read-range.js";
+} from "../../member/node/streams/served-call.ts";
+import type { SelectiveRangeQuery } from "../../wire/codec/kv-command.ts";
+import { RangeRequestSchema } from "../../wire/proto/etcd.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { measurePairs, PART_PAIRS, PairEncoder } from "../wire/streamed-pairs.ts";
+import { LISTED_PAIRS_MAX, tooManyListed } from "./answer-limits.ts";
+import { type PlainRange, plainRangeOf } from "./plain-range.ts";
+import { queryRange, RangePages } from "./range-pages.ts";
+import { checkRange } from "./range-query.ts";
+import { deferringValues, type RangeFound, type RangeReading, readingOf } from "./read-range.ts";
 
 /** A range up to this size is read once, into a list. A larger one is read in pages, twice. */
 const listedBytesMax = 4 * 1024 * 1024;

@@ -1,7 +1,7 @@
-import type { KvPair, RangeResult, SelectiveRangeQuery } from "@d-engine/codec";
-import type { DeferringQuery } from "@d-engine/kv/internal";
-import { type RangeRequest, RangeRequest_SortOrder } from "@d-engine/proto/etcd";
-import { rangeQueryOf, sortTargetOf } from "./range-query.js";
+import type { DeferringQuery } from "../../store/kv/query/read-range.ts";
+import type { KvPair, RangeResult, SelectiveRangeQuery } from "../../wire/codec/kv-command.ts";
+import { type RangeRequest, RangeRequest_SortOrder } from "../../wire/proto/etcd.ts";
+import { rangeQueryOf, sortTargetOf } from "./range-query.ts";
 
 /** The result of a range read, regardless of how the keys were read. */
 export type RangeFound = Pick<RangeResult, "entries" | "count" | "more">;

@@ -1,6 +1,8 @@
-import type { KeySpan } from "@d-engine/codec";
-import { readDenialOf, shortSpan, spanRange } from "@d-engine/kv";
-import { accessOf, type Caller, type KvNode, throwDenial } from "@d-engine/node";
+import { accessOf, type Caller, throwDenial } from "../../member/node/kv-node/caller.ts";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import { readDenialOf } from "../../store/kv/auth/authorize.ts";
+import { shortSpan, spanRange } from "../../store/kv/prefix-range.ts";
+import type { KeySpan } from "../../wire/codec/kv-command.ts";
 
 /** Converts a key range. An empty `rangeEnd` means one key; a zero byte means no upper bound. */
 export function spanOf({

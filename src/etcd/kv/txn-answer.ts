@@ -1,21 +1,24 @@
-import type { KvPair, SelectiveRangeQuery, TxnOperationResult, TxnResult } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import {
-  answerRange,
-  type InParts,
-  type ReadSource,
-  type RecordReader,
-  RecordsWithin,
-  type RevisionEvents,
-  readRecords,
-  recordsInParts,
-} from "@d-engine/kv";
-import { deferredPairOf } from "@d-engine/kv/internal";
-import type { RangeRequest, RequestOp, TxnRequest } from "@d-engine/proto/etcd";
-import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers.js";
-import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.js";
-import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.js";
-import { deferringValues, type RangeFound, readingOf } from "./read-range.js";
+import { invariant } from "../../base/invariant.ts";
+import type { RevisionEvents } from "../../store/kv/history/revision-events.ts";
+import type { InParts } from "../../store/kv/parts.ts";
+import { answerRange } from "../../store/kv/query/answer-query.ts";
+import { deferredPairOf } from "../../store/kv/query/read-range.ts";
+import { readRecords } from "../../store/kv/query/select-range.ts";
+import { recordsInParts } from "../../store/kv/query-in-parts.ts";
+import type { RecordReader } from "../../store/kv/records/record-reader.ts";
+import { RecordsWithin } from "../../store/kv/records/records-within.ts";
+import type { ReadSource } from "../../store/kv/store-state.ts";
+import type {
+  KvPair,
+  SelectiveRangeQuery,
+  TxnOperationResult,
+  TxnResult,
+} from "../../wire/codec/kv-command.ts";
+import type { RangeRequest, RequestOp, TxnRequest } from "../../wire/proto/etcd.ts";
+import type { KvAnswer, Pairs, RangeAnswer, TxnAnswer } from "../wire/kv-answers.ts";
+import { measurePairs, PART_PAIRS } from "../wire/streamed-pairs.ts";
+import { LISTED_PAIRS_MAX, tooManyListed, WAS_APPLIED } from "./answer-limits.ts";
+import { deferringValues, type RangeFound, readingOf } from "./read-range.ts";
 
 /** Building one operation's response costs as much as encoding this many key-value pairs. */
 export const OPERATION_PAIRS = 4;

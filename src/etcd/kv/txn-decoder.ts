@@ -1,15 +1,19 @@
-import { Reader } from "@d-engine/codec";
-import type { InParts } from "@d-engine/kv";
-import { checkRequest, DECODE_OPTIONS, decodeRequest } from "@d-engine/node";
-import { create } from "@d-engine/proto";
+import {
+  checkRequest,
+  DECODE_OPTIONS,
+  decodeRequest,
+} from "../../member/node/streams/decode-request.ts";
+import type { InParts } from "../../store/kv/parts.ts";
+import { Reader } from "../../wire/codec/reader.ts";
 import {
   mergeFromBinary,
   type RequestOp,
   RequestOpSchema,
   type TxnRequest,
   TxnRequestSchema,
-} from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
+} from "../../wire/proto/etcd.ts";
+import { create } from "../../wire/proto/index.ts";
+import { refusal } from "../errors.ts";
 
 /**
  * Number of bytes to decode per step, which takes the generated code a few milliseconds at worst.

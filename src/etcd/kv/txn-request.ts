@@ -1,13 +1,16 @@
-import { type KeySpan, TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { checkChanges, type InParts, TXN_DEPTH_MAX } from "@d-engine/kv";
-import type { RequestOp, TxnRequest } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import { bounded } from "../numbers.js";
-import { compareOf } from "./compares.js";
-import { checkPut, putCommandOf } from "./put.js";
-import { checkRange } from "./range-query.js";
-import { spanOf } from "./spans.js";
+import { isEngineError } from "../../base/errors.ts";
+import { checkChanges } from "../../store/kv/check/check-changes.ts";
+import { TXN_DEPTH_MAX } from "../../store/kv/check/check-txn.ts";
+import type { InParts } from "../../store/kv/parts.ts";
+import type { KeySpan, TxnCommand, TxnOperation } from "../../wire/codec/kv-command.ts";
+import { TXN_DEPTH_BOUND } from "../../wire/codec/kv-txn-depth.ts";
+import type { RequestOp, TxnRequest } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import { bounded } from "../numbers.ts";
+import { compareOf } from "./compares.ts";
+import { checkPut, putCommandOf } from "./put.ts";
+import { checkRange } from "./range-query.ts";
+import { spanOf } from "./spans.ts";
 
 /**
  * Converts an etcd transaction to a native command. With `isLarge`, yields after each nested

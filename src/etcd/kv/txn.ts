@@ -1,28 +1,26 @@
-import { encodeKvWrite, type TxnCommand, type TxnResult } from "@d-engine/codec";
-import { invariant, isEngineError } from "@d-engine/core";
-import {
-  type InParts,
-  planInParts,
-  type ReadSource,
-  rangesOf,
-  runToCompletion,
-  type TxnPlan,
-} from "@d-engine/kv";
-import type { Answer, ServeUnary } from "@d-engine/node";
-import type { TxnRequest } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
+import { isEngineError } from "../../base/errors.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Answer, ServeUnary } from "../../member/node/streams/served-call.ts";
+import { rangesOf } from "../../store/kv/commands.ts";
+import { type InParts, runToCompletion } from "../../store/kv/parts.ts";
+import type { ReadSource } from "../../store/kv/store-state.ts";
+import { planInParts, type TxnPlan } from "../../store/kv/txn/txn-plan.ts";
+import type { TxnCommand, TxnResult } from "../../wire/codec/kv-command.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import type { TxnRequest } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
 import {
   type CallOptions,
   type EtcdNode,
   finishResponse,
   type PendingResponse,
-} from "../etcd-node.js";
-import { atLeader } from "../leader/at-leader.js";
-import { answerInParts, answerTxn } from "./answer-txn.js";
-import { checkStillReader } from "./put.js";
-import { checkRevision } from "./range-pages.js";
-import { checkReader } from "./spans.js";
-import { decodeTxn, TXN_PART_BYTES } from "./txn-decoder.js";
+} from "../etcd-node.ts";
+import { atLeader } from "../leader/at-leader.ts";
+import { answerInParts, answerTxn } from "./answer-txn.ts";
+import { checkStillReader } from "./put.ts";
+import { checkRevision } from "./range-pages.ts";
+import { checkReader } from "./spans.ts";
+import { decodeTxn, TXN_PART_BYTES } from "./txn-decoder.ts";
 import {
   isReadOnly,
   isSerializable,
@@ -30,7 +28,7 @@ import {
   spansRead,
   spansShown,
   txnCommandOf,
-} from "./txn-request.js";
+} from "./txn-request.ts";
 
 /** Serves Txn: runs one of two branches, with all changes in a single revision. */
 export function serveTxn(etcd: EtcdNode): ServeUnary {

@@ -1,8 +1,8 @@
-import { KV, Lease, Maintenance } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type Cluster, startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { type Cluster, startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { KV, Lease, Maintenance } from "../../wire/proto/etcd.ts";
 
 const key = Buffer.from("a");
 

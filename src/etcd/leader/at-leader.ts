@@ -1,19 +1,19 @@
-import { CODE_TRAILER, sessionNumberOf } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError } from "../../base/errors.ts";
+import { CODE_TRAILER, sessionNumberOf } from "../../client/protocol/wire-errors.ts";
+import { mayBeForwarded } from "../../member/node/clients/leader-link.ts";
+import { PASSED_HEADER } from "../../member/node/streams/call-passing.ts";
 import {
   type Answer,
-  mayBeForwarded,
-  PASSED_HEADER,
   type ServedRequest,
   type ServeUnary,
   StatusError,
   type UnaryRequest,
-} from "@d-engine/node";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { promised } from "../promised.js";
-import { leaderChange } from "./leader-change.js";
-import { type Effect, withOwnHeader } from "./own-header.js";
+} from "../../member/node/streams/served-call.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { promised } from "../promised.ts";
+import { leaderChange } from "./leader-change.ts";
+import { type Effect, withOwnHeader } from "./own-header.ts";
 
 /** Trailer value that tells the forwarding member that the call had no effect. */
 const untouched = String(sessionNumberOf("NOT_LEADER"));

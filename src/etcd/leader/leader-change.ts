@@ -1,5 +1,5 @@
-import type { Timer } from "@d-engine/core";
-import type { EtcdNode } from "../etcd-node.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import type { EtcdNode } from "../etcd-node.ts";
 
 /** Delay between attempts while the leader appears unchanged. */
 const pauseMs = 50;

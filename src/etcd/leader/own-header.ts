@@ -1,10 +1,11 @@
-import { Reader, Writer } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { fromBinary } from "@d-engine/proto";
-import { ResponseHeaderSchema } from "@d-engine/proto/etcd";
-import type { EtcdNode } from "../etcd-node.js";
-import { beginNested, nestedSize } from "../wire/key-values.js";
-import { leaderChange } from "./leader-change.js";
+import { isEngineError } from "../../base/errors.ts";
+import { Reader } from "../../wire/codec/reader.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { ResponseHeaderSchema } from "../../wire/proto/etcd.ts";
+import { fromBinary } from "../../wire/proto/index.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { beginNested, nestedSize } from "../wire/key-values.ts";
+import { leaderChange } from "./leader-change.ts";
 
 /**
  * Whether a call advances the revision, as key writes do, or not, as with leases and compactions.

@@ -1,8 +1,8 @@
-import type { DescMessage } from "@d-engine/proto";
-import { Election, KV, Lease, Watch } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { type Cluster, startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed, type Method } from "../../test/bed.js";
+import { Bed, type Method } from "../../../test/etcd/bed.ts";
+import { type Cluster, startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { Election, KV, Lease, Watch } from "../../wire/proto/etcd.ts";
+import type { DescMessage } from "../../wire/proto/index.ts";
 
 const headers = { get: (name: string) => (name === "hasleader" ? ["true"] : []) };
 const noLeader = expect.objectContaining({ message: "etcdserver: no leader" });

@@ -1,6 +1,11 @@
-import type { KvNode, ServedCall, ServedRequest, ServeStream } from "@d-engine/node";
-import { refusal } from "../errors.js";
-import { isForwarded } from "./at-leader.js";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import type {
+  ServedCall,
+  ServedRequest,
+  ServeStream,
+} from "../../member/node/streams/served-call.ts";
+import { refusal } from "../errors.ts";
+import { isForwarded } from "./at-leader.ts";
 
 /** Election timeouts without a leader after which open streams end, as in etcd. */
 const timeoutsMax = 3;

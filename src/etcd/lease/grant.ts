@@ -1,12 +1,13 @@
-import { encodeKvWrite } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { LEASE_KEYS_MOST } from "@d-engine/kv";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { LeaseGrantRequestSchema, LeaseGrantResponseSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { leaseNamed } from "./lease-ids.js";
+import { invariant } from "../../base/invariant.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { LEASE_KEYS_MOST } from "../../store/kv/leases/bounds.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { LeaseGrantRequestSchema, LeaseGrantResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { leaseNamed } from "./lease-ids.ts";
 
 /** TTL limits in seconds. Shorter TTLs are rounded up, as in etcd, and longer ones are capped. */
 const ttlMin = 2n;

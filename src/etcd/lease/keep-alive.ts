@@ -1,15 +1,18 @@
+import { streamCaller } from "../../member/node/kv-node/caller.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type {
+  ServedCall,
+  ServedStream,
+  ServeStream,
+} from "../../member/node/streams/served-call.ts";
 import {
-  decodeRequest,
-  type ServedCall,
-  type ServedStream,
-  type ServeStream,
-  streamCaller,
-} from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "@d-engine/proto/etcd";
-import { toEtcdError } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { type Renewer, renew } from "./renew.js";
+  LeaseKeepAliveRequestSchema,
+  LeaseKeepAliveResponseSchema,
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { toEtcdError } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { type Renewer, renew } from "./renew.ts";
 
 /** Maximum renewals in flight per stream. Reading pauses at this limit. */
 const renewalsMax = 256;

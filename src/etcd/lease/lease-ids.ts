@@ -1,4 +1,4 @@
-import { isAlias } from "@d-engine/kv";
+import { isAlias } from "../../store/kv/leases/lease.ts";
 
 /** A command's reference to a lease: a native ID or an alias. */
 export interface NamedLease {

@@ -1,7 +1,7 @@
-import { KV, Lease, Watch, type WatchCreateRequest } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
-import { Bed } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { KV, Lease, Watch, type WatchCreateRequest } from "../../wire/proto/etcd.ts";
 
 const key = Buffer.from("a");
 

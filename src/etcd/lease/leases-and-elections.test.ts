@@ -1,10 +1,11 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import { LEASE_KEYS_MOST } from "@d-engine/kv";
-import { Lease } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { resolved } from "../../../node/src/driver/testing/outcome.js";
-import { type Cluster, startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { resolved } from "../../member/node/driver/testing/outcome.ts";
+import { type Cluster, startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { LEASE_KEYS_MOST } from "../../store/kv/leases/bounds.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { Lease } from "../../wire/proto/etcd.ts";
 
 const { leaseGrant, leaseKeepAlive, leaseTimeToLive } = Lease.method;
 

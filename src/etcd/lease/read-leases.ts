@@ -1,20 +1,17 @@
-import type { InParts, KvStateMachine } from "@d-engine/kv";
-import {
-  accessOf,
-  type Caller,
-  decodeRequest,
-  type KvNode,
-  type ServeUnary,
-  throwDenial,
-} from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
+import { accessOf, type Caller, throwDenial } from "../../member/node/kv-node/caller.ts";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import type { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import type { InParts } from "../../store/kv/parts.ts";
 import {
   LeaseLeasesResponseSchema,
   LeaseTimeToLiveRequestSchema,
   LeaseTimeToLiveResponseSchema,
-} from "@d-engine/proto/etcd";
-import type { EtcdNode } from "../etcd-node.js";
-import { leaseNamed } from "./lease-ids.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { leaseNamed } from "./lease-ids.ts";
 
 /** Returns a lease's remaining TTL in whole seconds, or -1 if the lease does not exist. */
 export function serveTimeToLive(etcd: EtcdNode): ServeUnary {

@@ -1,13 +1,16 @@
-import { encodeKvWrite } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { type ServedRequest, StatusError } from "@d-engine/node";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "@d-engine/proto/etcd";
-import { refusal, toEtcdError } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { isForwarded, leaderAddress } from "../leader/at-leader.js";
-import { leaderChange } from "../leader/leader-change.js";
-import { leaseNamed } from "./lease-ids.js";
+import { isEngineError } from "../../base/errors.ts";
+import { type ServedRequest, StatusError } from "../../member/node/streams/served-call.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import {
+  LeaseKeepAliveRequestSchema,
+  LeaseKeepAliveResponseSchema,
+} from "../../wire/proto/etcd.ts";
+import { create, fromBinary, toBinary } from "../../wire/proto/index.ts";
+import { refusal, toEtcdError } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { isForwarded, leaderAddress } from "../leader/at-leader.ts";
+import { leaderChange } from "../leader/leader-change.ts";
+import { leaseNamed } from "./lease-ids.ts";
 
 /** The keep-alive stream that asks for a renewal. */
 export interface Renewer extends Pick<ServedRequest, "path" | "caller" | "authority" | "headers"> {

@@ -1,9 +1,10 @@
-import { encodeKvWrite } from "@d-engine/codec";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { LeaseRevokeRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { leaseNamed } from "./lease-ids.js";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { LeaseRevokeRequestSchema } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { leaseNamed } from "./lease-ids.ts";
 
 /** Revokes a lease and deletes its keys. */
 export function serveRevoke(etcd: EtcdNode): ServeUnary {

@@ -1,14 +1,15 @@
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
 import {
   KV,
   LockRequestSchema,
   LockResponseSchema,
   UnlockRequestSchema,
   UnlockResponseSchema,
-} from "@d-engine/proto/etcd";
-import { unknown } from "../errors.js";
-import { Queue, type QueueSetup } from "./queue.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { unknown } from "../errors.ts";
+import { Queue, type QueueSetup } from "./queue.ts";
 
 /** Responds once the caller holds the lock, that is, is first in the queue. */
 export function serveLock(setup: QueueSetup): ServeUnary {

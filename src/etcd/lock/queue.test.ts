@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
-import { Election, KV, type LeaderResponse, Lease, Lock } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow, outcomeOf } from "../../../node/src/driver/testing/outcome.js";
-import { startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { EngineError } from "../../base/errors.ts";
+import { follow, outcomeOf } from "../../member/node/driver/testing/outcome.ts";
+import { startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { Election, KV, type LeaderResponse, Lease, Lock } from "../../wire/proto/etcd.ts";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 describe("the etcd Lock service", () => {

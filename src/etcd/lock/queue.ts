@@ -1,7 +1,6 @@
-import { isEngineError } from "@d-engine/core";
-import type { KvEvent } from "@d-engine/kv";
-import { streamCaller } from "@d-engine/node";
-import type { MessageShape } from "@d-engine/proto";
+import { isEngineError } from "../../base/errors.ts";
+import { streamCaller } from "../../member/node/kv-node/caller.ts";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
 import {
   type KeyValue,
   KV,
@@ -11,9 +10,10 @@ import {
   Compare_CompareResult as Result,
   RangeRequest_SortTarget as SortTarget,
   Compare_CompareTarget as Target,
-} from "@d-engine/proto/etcd";
-import type { EtcdNode } from "../etcd-node.js";
-import type { InternalCall, OnBehalf } from "../own-calls.js";
+} from "../../wire/proto/etcd.ts";
+import type { MessageShape } from "../../wire/proto/index.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import type { InternalCall, OnBehalf } from "../own-calls.ts";
 
 type Header = MessageShape<typeof ResponseHeaderSchema> | undefined;
 

@@ -1,8 +1,9 @@
-import { isEngineError } from "@d-engine/core";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { MoveLeaderRequestSchema } from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
+import { isEngineError } from "../../base/errors.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { MoveLeaderRequestSchema } from "../../wire/proto/etcd.ts";
+import { refusal } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
 
 /** Defragment is a no-op: files are replaced whole, and memory is freed automatically. */
 export function serveDefragment(etcd: EtcdNode): ServeUnary {

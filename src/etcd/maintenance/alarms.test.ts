@@ -1,16 +1,17 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
+import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { EngineError } from "../../base/errors.ts";
+import { resolved } from "../../member/node/driver/testing/outcome.ts";
+import { type Cluster, startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
 import {
   AlarmRequest_AlarmAction as Action,
   AlarmType,
   KV,
   Lease,
   Maintenance,
-} from "@d-engine/proto/etcd";
-import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { resolved } from "../../../node/src/driver/testing/outcome.js";
-import { type Cluster, startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
+} from "../../wire/proto/etcd.ts";
 
 const { NOSPACE, CORRUPT, NONE } = AlarmType;
 const key = Uint8Array.of(1);

@@ -1,17 +1,20 @@
-import { isEngineError } from "@d-engine/core";
-import { decodeRequest, type KvNode, type ServeUnary, StatusError } from "@d-engine/node";
-import { type Alarm, changeAlarm, isSameAlarm } from "@d-engine/node/internal";
-import { create, toBinary } from "@d-engine/proto";
+import { isEngineError } from "../../base/errors.ts";
+import type { Alarm } from "../../member/node/driver/membership/system-command.ts";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import { changeAlarm, isSameAlarm } from "../../member/node/kv-node/raised-alarms.ts";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import { type ServeUnary, StatusError } from "../../member/node/streams/served-call.ts";
 import {
   AlarmRequest_AlarmAction as Action,
   type AlarmRequest,
   AlarmRequestSchema,
   AlarmResponseSchema,
   AlarmType,
-} from "@d-engine/proto/etcd";
-import type { EtcdNode } from "../etcd-node.js";
-import { atLeader } from "../leader/at-leader.js";
-import { hasNoSpace } from "./space.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { atLeader } from "../leader/at-leader.ts";
+import { hasNoSpace } from "./space.ts";
 
 /** Lists the alarms that operators have raised, and those whose cause this node knows of. */
 export function alarmsOf(node: KvNode): readonly Alarm[] {

@@ -1,7 +1,7 @@
-import { KV, Maintenance } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
-import { startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed } from "../../test/bed.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { KV, Maintenance } from "../../wire/proto/etcd.ts";
 
 const put = (bed: Bed, key: string, value = "") =>
   bed.ask(KV.method.put, { key: Buffer.from(key), value: Buffer.from(value) });

@@ -1,15 +1,17 @@
 import { createHash } from "node:crypto";
-import { type KvPair, Writer } from "@d-engine/codec";
-import { decodeRequest, type ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
+import { decodeRequest } from "../../member/node/streams/decode-request.ts";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import type { KvPair } from "../../wire/codec/kv-command.ts";
+import { Writer } from "../../wire/codec/writer.ts";
 import {
   HashKVRequestSchema,
   HashKVResponseSchema,
   HashResponseSchema,
-} from "@d-engine/proto/etcd";
-import { refusal } from "../errors.js";
-import type { CallOptions, EtcdNode } from "../etcd-node.js";
-import { pairsSize, writePairs } from "../wire/key-values.js";
+} from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { refusal } from "../errors.ts";
+import type { CallOptions, EtcdNode } from "../etcd-node.ts";
+import { pairsSize, writePairs } from "../wire/key-values.ts";
 
 /** Keys to hash per event-loop iteration. */
 const pageKeys = 1_000;

@@ -1,14 +1,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { KV, Lease, Maintenance } from "@d-engine/proto/etcd";
 import { beforeAll, describe, expect, it } from "vitest";
-import { Bed, type EtcdLike } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
-import { EtcdProcess, etcdctl, hasEtcd } from "../../test/etcd-process.js";
-import { checkedBytes, savedSnapshot } from "../../test/saved-snapshot.js";
-import { BoltReader } from "../bolt/bolt-reader.js";
+import { Bed, type EtcdLike } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { EtcdProcess, etcdctl, hasEtcd } from "../../../test/etcd/etcd-process.ts";
+import { checkedBytes, savedSnapshot } from "../../../test/etcd/saved-snapshot.ts";
+import { EngineError } from "../../base/errors.ts";
+import { KV, Lease, Maintenance } from "../../wire/proto/etcd.ts";
+import { BoltReader } from "../bolt/bolt-reader.ts";
 
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 

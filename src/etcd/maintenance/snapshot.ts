@@ -1,14 +1,15 @@
 import { createHash } from "node:crypto";
-import { EngineError } from "@d-engine/core";
-import type { KvView } from "@d-engine/kv";
-import { afterRequest, type ServedCall, type ServeStream } from "@d-engine/node";
-import type { TrackedTransfer } from "@d-engine/node/internal";
-import { create, toBinary } from "@d-engine/proto";
-import { SnapshotResponseSchema } from "@d-engine/proto/etcd";
-import { refusal, toEtcdError } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { planEtcdFile } from "../snapshot/etcd-file.js";
-import { STORAGE_VERSION } from "../version.js";
+import { EngineError } from "../../base/errors.ts";
+import type { TrackedTransfer } from "../../member/node/driver/snapshots/transfer-space.ts";
+import { afterRequest } from "../../member/node/streams/one-request.ts";
+import type { ServedCall, ServeStream } from "../../member/node/streams/served-call.ts";
+import type { KvView } from "../../store/kv/kv-view.ts";
+import { SnapshotResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { refusal, toEtcdError } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { planEtcdFile } from "../snapshot/etcd-file.ts";
+import { STORAGE_VERSION } from "../version.ts";
 
 /** The same chunk size as etcd's. */
 const blobBytes = 32 * 1024;

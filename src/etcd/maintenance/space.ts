@@ -1,4 +1,4 @@
-import type { KvNode } from "@d-engine/node";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
 
 /** The counterparts of etcd's database size and quota. */
 export interface Space {

@@ -1,11 +1,11 @@
-import type { ServeUnary } from "@d-engine/node";
-import { create, toBinary } from "@d-engine/proto";
-import { StatusResponseSchema } from "@d-engine/proto/etcd";
-import { isListedAsLearner } from "../cluster/learners.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
-import { alarmsOf } from "./alarms.js";
-import { spaceOf } from "./space.js";
+import type { ServeUnary } from "../../member/node/streams/served-call.ts";
+import { StatusResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { isListedAsLearner } from "../cluster/learners.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { ETCD_VERSION, STORAGE_VERSION } from "../version.ts";
+import { alarmsOf } from "./alarms.ts";
+import { spaceOf } from "./space.ts";
 
 /** Reports this node's status. */
 export function serveStatus(etcd: EtcdNode): ServeUnary {

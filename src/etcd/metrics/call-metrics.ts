@@ -1,17 +1,17 @@
-import type { Clock } from "@d-engine/core";
-import {
-  endOf,
-  LatencyHistogram,
-  type ServedCall,
-  type ServedService,
-  type ServeStream,
-  type ServeUnary,
-  sendPieces,
-} from "@d-engine/node";
-import type { DescMethod } from "@d-engine/proto";
-import { CALL_STATUS } from "@d-engine/rpc";
-import { isForwarded } from "../leader/at-leader.js";
-import { histogram, type Labels, metric, type Sample } from "./metric-text.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { LatencyHistogram } from "../../member/node/driver/metrics/latency-histogram.ts";
+import { endOf } from "../../member/node/streams/call-end.ts";
+import { sendPieces } from "../../member/node/streams/send-pieces.ts";
+import type {
+  ServedCall,
+  ServedService,
+  ServeStream,
+  ServeUnary,
+} from "../../member/node/streams/served-call.ts";
+import type { DescMethod } from "../../wire/proto/index.ts";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import { isForwarded } from "../leader/at-leader.ts";
+import { histogram, type Labels, metric, type Sample } from "./metric-text.ts";
 
 /** The names of the gRPC status codes in Go, by number. */
 const codeNames = [

@@ -1,4 +1,4 @@
-import type { HistogramReading } from "@d-engine/node";
+import type { HistogramReading } from "../../member/node/driver/metrics/latency-histogram.ts";
 
 /** Label values are ids and names of our own, which need no escaping. */
 export type Labels = Readonly<Record<string, string>>;

@@ -1,10 +1,10 @@
-import type { PeerTraffic } from "@d-engine/node";
-import type { EtcdNode } from "../etcd-node.js";
-import { spaceOf } from "../maintenance/space.js";
-import { type Page, textPage } from "../pages/page.js";
-import { ETCD_VERSION, STORAGE_VERSION } from "../version.js";
-import type { CallMetrics } from "./call-metrics.js";
-import { histogram, metric, type Sample } from "./metric-text.js";
+import type { PeerTraffic } from "../../member/node/members/monitoring.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { spaceOf } from "../maintenance/space.ts";
+import { type Page, textPage } from "../pages/page.ts";
+import { ETCD_VERSION, STORAGE_VERSION } from "../version.ts";
+import type { CallMetrics } from "./call-metrics.ts";
+import { histogram, metric, type Sample } from "./metric-text.ts";
 
 /** The metrics that etcd's alerts and dashboard use. d-engine's own are on the admin port. */
 export function metricsPage(etcd: EtcdNode, calls: CallMetrics): Page {

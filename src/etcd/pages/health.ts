@@ -1,7 +1,7 @@
-import type { KvNode } from "@d-engine/node";
-import { toEtcdError } from "../errors.js";
-import { detectedAlarms } from "../maintenance/alarms.js";
-import { jsonPage, type Page, textPage } from "./page.js";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import { toEtcdError } from "../errors.ts";
+import { detectedAlarms } from "../maintenance/alarms.ts";
+import { jsonPage, type Page, textPage } from "./page.ts";
 
 /** Throws or rejects if the check fails. */
 type Check = (node: KvNode) => unknown;

@@ -1,13 +1,16 @@
 import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { appendStamp, encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine, runToCompletion } from "@d-engine/kv";
 import { expect, it } from "vitest";
-import { readEtcdState } from "../import/etcd-state.js";
-import { planEtcdFile } from "./etcd-file.js";
-import { OrderOfWrites } from "./order-of-writes.js";
+import type { LogIndex } from "../../base/ids.ts";
+import { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import { runToCompletion } from "../../store/kv/parts.ts";
+import type { KvCommand } from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { readEtcdState } from "../import/etcd-state.ts";
+import { planEtcdFile } from "./etcd-file.ts";
+import { OrderOfWrites } from "./order-of-writes.ts";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");

@@ -1,11 +1,14 @@
-import { stringToKey, Writer } from "@d-engine/codec";
-import { realTime } from "@d-engine/core";
-import { type AuthState, type KvRecord, type KvView, ROOT_ROLE, recordValue } from "@d-engine/kv";
-import { create, toBinary } from "@d-engine/proto";
-import { StoredRoleSchema, StoredUserSchema } from "@d-engine/proto/etcd";
-import { permissionsOf, textsOf } from "../auth/read-users.js";
-import { BoltFile, type Bucket } from "../bolt/bolt-file.js";
-import { type LeafElement, leafElement } from "../bolt/pages.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { type AuthState, ROOT_ROLE } from "../../store/kv/auth/auth-state.ts";
+import type { KvView } from "../../store/kv/kv-view.ts";
+import { type KvRecord, recordValue } from "../../store/kv/records/record.ts";
+import { stringToKey } from "../../wire/codec/key-string.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { StoredRoleSchema, StoredUserSchema } from "../../wire/proto/etcd.ts";
+import { create, toBinary } from "../../wire/proto/index.ts";
+import { permissionsOf, textsOf } from "../auth/read-users.ts";
+import { BoltFile, type Bucket } from "../bolt/bolt-file.ts";
+import { type LeafElement, leafElement } from "../bolt/pages.ts";
 import {
   beginNested,
   bigSize,
@@ -16,10 +19,10 @@ import {
   writeBig,
   writeLease,
   writeNumber,
-} from "../wire/key-values.js";
-import { LeaseNumbers } from "./lease-numbers.js";
-import { loginsBucket } from "./logins-bucket.js";
-import { OrderOfWrites } from "./order-of-writes.js";
+} from "../wire/key-values.ts";
+import { LeaseNumbers } from "./lease-numbers.ts";
+import { loginsBucket } from "./logins-bucket.ts";
+import { OrderOfWrites } from "./order-of-writes.ts";
 
 /**
  * Incrementally plans an etcd database file for a state: all keys with their metadata, the leases,

@@ -1,4 +1,5 @@
-import { type KvView, type Lease, visibleLease } from "@d-engine/kv";
+import type { KvView } from "../../store/kv/kv-view.ts";
+import { type Lease, visibleLease } from "../../store/kv/leases/lease.ts";
 
 type LeaseView = KvView["state"]["leases"];
 

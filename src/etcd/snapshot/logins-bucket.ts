@@ -1,7 +1,9 @@
-import { AuthState, foreignStateRecords, KvSnapshotReader } from "@d-engine/kv";
-import type { Bucket } from "../bolt/bolt-file.js";
-import { type BoltReader, corrupt } from "../bolt/bolt-reader.js";
-import { leafElement } from "../bolt/pages.js";
+import { AuthState } from "../../store/kv/auth/auth-state.ts";
+import { foreignStateRecords } from "../../store/kv/snapshot/foreign-state.ts";
+import { KvSnapshotReader } from "../../store/kv/snapshot/store-reader.ts";
+import type { Bucket } from "../bolt/bolt-file.ts";
+import { type BoltReader, corrupt } from "../bolt/bolt-reader.ts";
+import { leafElement } from "../bolt/pages.ts";
 
 /**
  * A bucket that etcd ignores, with the snapshot records of a store that has users but no keys.

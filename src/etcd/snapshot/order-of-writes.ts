@@ -1,4 +1,5 @@
-import type { KvRecord, KvView } from "@d-engine/kv";
+import type { KvView } from "../../store/kv/kv-view.ts";
+import type { KvRecord } from "../../store/kv/records/record.ts";
 
 /** Keys to visit between two yields, about a millisecond of work. */
 const partKeys = 1_000;

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import type { KvView } from "@d-engine/kv";
-import { planEtcdFile } from "./etcd-file.js";
+import type { KvView } from "../../store/kv/kv-view.ts";
+import { planEtcdFile } from "./etcd-file.ts";
 
 /** The caller writes each chunk with a system call, which costs more than building a page. */
 const chunkBytes = 64 * 1024;

@@ -1,12 +1,14 @@
-import type { Slab } from "@d-engine/codec";
-import type { KvEvent, LeaseNames } from "@d-engine/kv";
-import { type LocalWatch, type Outgoing, PumpedWatch, type WatchMessage } from "@d-engine/node";
-import type { ProgressSource } from "./progress-round.js";
-import type { RecentEvents } from "./recent-events.js";
-import { encodeEvents, encodeInFragments } from "./watch-answers.js";
-import type { WatchId } from "./watch-id.js";
-import type { WatchPace } from "./watch-pace.js";
-import type { EtcdWatchSpec } from "./watch-request.js";
+import { type Outgoing, PumpedWatch } from "../../member/node/streams/watch/watch-pump.ts";
+import type { LocalWatch, WatchMessage } from "../../member/node/watch/local-watch.ts";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
+import type { Slab } from "../../wire/codec/slab.ts";
+import type { ProgressSource } from "./progress-round.ts";
+import type { RecentEvents } from "./recent-events.ts";
+import { encodeEvents, encodeInFragments } from "./watch-answers.ts";
+import type { WatchId } from "./watch-id.ts";
+import type { WatchPace } from "./watch-pace.ts";
+import type { EtcdWatchSpec } from "./watch-request.ts";
 
 /** The services that a stream provides to its watches. */
 export interface WatchHost {

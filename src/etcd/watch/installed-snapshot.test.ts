@@ -1,7 +1,7 @@
-import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { type Cluster, startCluster } from "../../../node/src/driver/testing/start-kv-node.js";
-import { Bed, type Stream } from "../../test/bed.js";
+import { Bed, type Stream } from "../../../test/etcd/bed.ts";
+import { type Cluster, startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
+import { KV, Watch, type WatchCreateRequest, type WatchResponse } from "../../wire/proto/etcd.ts";
 
 const key = Buffer.from("a");
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { ProgressRound } from "./progress-round.js";
+import { ProgressRound } from "./progress-round.ts";
 
 it("asks a watch again until it has reached the revision of the progress request", () => {
   const watch = { requestedStart: 2, requestProgress: vi.fn() };

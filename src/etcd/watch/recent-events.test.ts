@@ -1,7 +1,7 @@
-import type { KvEvent } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { RecentEvents } from "./recent-events.js";
-import { encodeEvent } from "./watch-answers.js";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import { RecentEvents } from "./recent-events.ts";
+import { encodeEvent } from "./watch-answers.ts";
 
 const leases = { hasNoAliases: true, aliasOf: BigInt, idOf: () => 0 };
 

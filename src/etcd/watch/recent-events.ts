@@ -1,5 +1,6 @@
-import type { KvEvent, LeaseNames } from "@d-engine/kv";
-import { encodeEvent } from "./watch-answers.js";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
+import { encodeEvent } from "./watch-answers.ts";
 
 /** The cache is cleared when it reaches this size. */
 const eventsMax = 256;

@@ -1,8 +1,14 @@
-import { type KvPair, type Slab, stringToKey, Writer } from "@d-engine/codec";
-import { type KvEvent, type KvRecord, type LeaseNames, pairOf } from "@d-engine/kv";
-import { create, type MessageInitShape, toBinary } from "@d-engine/proto";
-import { WatchResponseSchema } from "@d-engine/proto/etcd";
-import { etcdPair } from "../wire/etcd-pair.js";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import { pairOf } from "../../store/kv/query/read-range.ts";
+import type { KvRecord } from "../../store/kv/records/record.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
+import { stringToKey } from "../../wire/codec/key-string.ts";
+import type { KvPair } from "../../wire/codec/kv-command.ts";
+import type { Slab } from "../../wire/codec/slab.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { WatchResponseSchema } from "../../wire/proto/etcd.ts";
+import { create, type MessageInitShape, toBinary } from "../../wire/proto/index.ts";
+import { etcdPair } from "../wire/etcd-pair.ts";
 import {
   beginNested,
   flagSize,
@@ -12,8 +18,8 @@ import {
   writeFlag,
   writeNumber,
   writePair,
-} from "../wire/key-values.js";
-import { type WatchId, watchIdSize, writeWatchId } from "./watch-id.js";
+} from "../wire/key-values.ts";
+import { type WatchId, watchIdSize, writeWatchId } from "./watch-id.ts";
 
 /** Encodes a watch response without events: created, canceled or progress. */
 export function encodeControl(answer: MessageInitShape<typeof WatchResponseSchema>): Uint8Array {

@@ -1,6 +1,6 @@
-import { KV, Watch, type WatchResponse } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
-import { Bed } from "../../test/bed.js";
+import { Bed } from "../../../test/etcd/bed.ts";
+import { KV, Watch, type WatchResponse } from "../../wire/proto/etcd.ts";
 
 it.each([-5n, 2n ** 62n + 1n])("keeps the watch ID %s in every response", async (watchId) => {
   const bed = await Bed.start();

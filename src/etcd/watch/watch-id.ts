@@ -1,5 +1,5 @@
-import type { Writer } from "@d-engine/codec";
-import { bigSize, numberSize, writeBig, writeNumber } from "../wire/key-values.js";
+import type { Writer } from "../../wire/codec/writer.ts";
+import { bigSize, numberSize, writeBig, writeNumber } from "../wire/key-values.ts";
 
 /**
  * A client may choose any 64-bit ID for a watch. The usual ones, from 0 to 2^53 - 1, are numbers,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { WatchPace } from "./watch-pace.js";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import { WatchPace } from "./watch-pace.ts";
 
 function streamAfter(answers: number) {
   const clock = new VirtualClock();

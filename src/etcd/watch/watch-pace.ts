@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "@d-engine/core";
-import type { LocalWatch } from "@d-engine/node";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { LocalWatch } from "../../member/node/watch/local-watch.ts";
 
 const spanMs = 20;
 /** Number of responses per time window after which pacing starts. */

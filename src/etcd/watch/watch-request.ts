@@ -1,12 +1,12 @@
-import type { KvStateMachine } from "@d-engine/kv";
-import { compareBytes } from "@d-engine/kv";
-import type { WatchSpec } from "@d-engine/node";
+import type { WatchSpec } from "../../member/node/watch/local-watch.ts";
+import { compareBytes } from "../../store/kv/compare-bytes.ts";
+import type { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
 import {
   WatchCreateRequest_FilterType as Filter,
   type WatchCreateRequest,
-} from "@d-engine/proto/etcd";
-import { spanOf } from "../kv/spans.js";
-import { bounded } from "../numbers.js";
+} from "../../wire/proto/etcd.ts";
+import { spanOf } from "../kv/spans.ts";
+import { bounded } from "../numbers.ts";
 
 /** The smallest key, used when a request gives none. */
 const firstKey = Uint8Array.of(0);

@@ -1,30 +1,28 @@
-import { Slab } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { LeaseNames } from "@d-engine/kv";
+import { isEngineError } from "../../base/errors.ts";
+import { type Caller, streamCaller } from "../../member/node/kv-node/caller.ts";
+import { decodeLastingRequest } from "../../member/node/streams/decode-request.ts";
 import {
-  type Caller,
-  concernsWatch,
-  decodeLastingRequest,
-  type LocalWatch,
   type ServedCall,
   type ServedStream,
   type ServeStream,
   StatusError,
-  streamCaller,
-  type WatchMessage,
-  WatchPump,
-  type WatchSetup,
-} from "@d-engine/node";
-import { type WatchCreateRequest, WatchRequestSchema } from "@d-engine/proto/etcd";
-import { refusal, toEtcdError } from "../errors.js";
-import type { EtcdNode } from "../etcd-node.js";
-import { EtcdWatch, type WatchHost } from "./etcd-watch.js";
-import { ProgressRound } from "./progress-round.js";
-import { RecentEvents } from "./recent-events.js";
-import { encodeControl } from "./watch-answers.js";
-import { type WatchId, watchIdOf } from "./watch-id.js";
-import { WatchPace } from "./watch-pace.js";
-import { type EtcdWatchSpec, isEmptyRange, specOf } from "./watch-request.js";
+} from "../../member/node/streams/served-call.ts";
+import { WatchPump } from "../../member/node/streams/watch/watch-pump.ts";
+import type { WatchSetup } from "../../member/node/streams/watch/watch-stream.ts";
+import type { LocalWatch, WatchMessage } from "../../member/node/watch/local-watch.ts";
+import { concernsWatch } from "../../member/node/watch/watch-errors.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { type WatchCreateRequest, WatchRequestSchema } from "../../wire/proto/etcd.ts";
+import { refusal, toEtcdError } from "../errors.ts";
+import type { EtcdNode } from "../etcd-node.ts";
+import { EtcdWatch, type WatchHost } from "./etcd-watch.ts";
+import { ProgressRound } from "./progress-round.ts";
+import { RecentEvents } from "./recent-events.ts";
+import { encodeControl } from "./watch-answers.ts";
+import { type WatchId, watchIdOf } from "./watch-id.ts";
+import { WatchPace } from "./watch-pace.ts";
+import { type EtcdWatchSpec, isEmptyRange, specOf } from "./watch-request.ts";
 
 /** Serves many watches over one stream, on any member. */
 export function serveWatch(etcd: EtcdNode, setup: WatchSetup): ServeStream {

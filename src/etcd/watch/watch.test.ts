@@ -1,9 +1,15 @@
-import { ANONYMOUS, type Caller, PROGRAM } from "@d-engine/node";
-import { Auth, KV, Watch, type WatchCreateRequest, type WatchResponse } from "@d-engine/proto/etcd";
 import { beforeEach, describe, expect, it } from "vitest";
-import { Bed, type Stream } from "../../test/bed.js";
-import { plain } from "../../test/comparable.js";
-import { callerOf } from "../../test/plain-users.js";
+import { Bed, type Stream } from "../../../test/etcd/bed.ts";
+import { plain } from "../../../test/etcd/comparable.ts";
+import { callerOf } from "../../../test/etcd/plain-users.ts";
+import { ANONYMOUS, type Caller, PROGRAM } from "../../member/node/kv-node/caller.ts";
+import {
+  Auth,
+  KV,
+  Watch,
+  type WatchCreateRequest,
+  type WatchResponse,
+} from "../../wire/proto/etcd.ts";
 
 const [a, b] = [Buffer.from("a"), Buffer.from("b")];
 const toLast = Uint8Array.of(0);

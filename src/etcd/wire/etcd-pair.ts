@@ -1,7 +1,8 @@
-import type { KvPair } from "@d-engine/codec";
-import { isAlias, type LeaseNames } from "@d-engine/kv";
-import type { ListedPair } from "@d-engine/kv/internal";
-import type { KvAnswer, Pairs } from "./kv-answers.js";
+import { isAlias } from "../../store/kv/leases/lease.ts";
+import type { ListedPair } from "../../store/kv/query/read-range.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
+import type { KvPair } from "../../wire/codec/kv-command.ts";
+import type { KvAnswer, Pairs } from "./kv-answers.ts";
 
 /** A key-value pair as etcd clients see it. */
 export interface EtcdPair extends ListedPair {

@@ -1,5 +1,7 @@
-import { type Slab, varintSize, Writer } from "@d-engine/codec";
-import type { NodeIdentity } from "@d-engine/core";
+import type { NodeIdentity } from "../../raft/ports/storage-engine.ts";
+import type { Slab } from "../../wire/codec/slab.ts";
+import { varintSize } from "../../wire/codec/wire-type.ts";
+import { Writer } from "../../wire/codec/writer.ts";
 import {
   beginNested,
   bigSize,
@@ -7,7 +9,7 @@ import {
   numberSize,
   writeBig,
   writeNumber,
-} from "./key-values.js";
+} from "./key-values.ts";
 
 /** Encodes `ResponseHeader`. The cluster and member IDs never change, so they are encoded once. */
 export class Headers {

@@ -1,5 +1,6 @@
-import { varintSize, type Writer } from "@d-engine/codec";
-import type { EtcdPair } from "./etcd-pair.js";
+import { varintSize } from "../../wire/codec/wire-type.ts";
+import type { Writer } from "../../wire/codec/writer.ts";
+import type { EtcdPair } from "./etcd-pair.ts";
 
 /** Encoded size of a number field. All of these encoders omit zero and empty fields. */
 

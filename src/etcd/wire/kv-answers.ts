@@ -1,7 +1,11 @@
-import { type Slab, Writer } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
-import { type Answer as Response, STREAMED_ANSWER_BYTES } from "@d-engine/node";
-import type { EtcdPair } from "./etcd-pair.js";
+import { assertNever } from "../../base/invariant.ts";
+import {
+  type Answer as Response,
+  STREAMED_ANSWER_BYTES,
+} from "../../member/node/streams/served-call.ts";
+import type { Slab } from "../../wire/codec/slab.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import type { EtcdPair } from "./etcd-pair.ts";
 import {
   beginNested,
   flagSize,
@@ -11,8 +15,8 @@ import {
   writeFlag,
   writeNumber,
   writePairs,
-} from "./key-values.js";
-import { batchesOf, encodePairs, type StreamedPairs } from "./streamed-pairs.js";
+} from "./key-values.ts";
+import { batchesOf, encodePairs, type StreamedPairs } from "./streamed-pairs.ts";
 
 /**
  * A KV service response. It is encoded without the generated code, which would allocate an object

@@ -1,10 +1,10 @@
-import { Slab } from "@d-engine/codec";
-import { runToCompletion } from "@d-engine/kv";
-import { wholeBody } from "@d-engine/node";
 import { expect, it } from "vitest";
-import { etcdAnswer } from "./etcd-pair.js";
-import { encodeKvAnswer } from "./kv-answers.js";
-import { measurePairs, PART_PAIRS } from "./streamed-pairs.js";
+import { wholeBody } from "../../member/node/streams/served-call.ts";
+import { runToCompletion } from "../../store/kv/parts.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { etcdAnswer } from "./etcd-pair.ts";
+import { encodeKvAnswer } from "./kv-answers.ts";
+import { measurePairs, PART_PAIRS } from "./streamed-pairs.ts";
 
 const entries = Array.from({ length: 2 * PART_PAIRS + 1 }, (_, at) => ({
   ...{ key: Buffer.from(`key ${at}`), value: new Uint8Array(at % 100), lease: at % 3 },

@@ -1,7 +1,9 @@
-import { type KvPair, Writer } from "@d-engine/codec";
-import type { InParts, LeaseNames } from "@d-engine/kv";
-import { type AliasSource, type EtcdPair, etcdPair } from "./etcd-pair.js";
-import { pairsSize, writePairs } from "./key-values.js";
+import type { InParts } from "../../store/kv/parts.ts";
+import type { LeaseNames } from "../../store/kv/store-state.ts";
+import type { KvPair } from "../../wire/codec/kv-command.ts";
+import { Writer } from "../../wire/codec/writer.ts";
+import { type AliasSource, type EtcdPair, etcdPair } from "./etcd-pair.ts";
+import { pairsSize, writePairs } from "./key-values.ts";
 
 /** Pairs to handle between two yields, a few milliseconds of work. */
 export const PART_PAIRS = 2_000;

@@ -1,10 +1,10 @@
-import { thisHost } from "@d-engine/server/internal";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { resolvePort } from "../node-port.js";
-import { loadConfig } from "./load-config.js";
-import { effectiveSettings, printedToml } from "./print-config.js";
-import { resolveConfig } from "./resolve-config.js";
-import { readToml } from "./toml-file.js";
+import { thisHost } from "../../member/server/bootstrap/own-member.ts";
+import { resolvePort } from "../node-port.ts";
+import { loadConfig } from "./load-config.ts";
+import { effectiveSettings, printedToml } from "./print-config.ts";
+import { resolveConfig } from "./resolve-config.ts";
+import { readToml } from "./toml-file.ts";
 
 const initialCluster = "node-{1..3}.example:9081";
 

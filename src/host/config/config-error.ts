@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 
 /** The kind of source that a configuration value came from. */
 export type ConfigOrigin = "default" | "file" | "environment" | "commandLine" | "option";

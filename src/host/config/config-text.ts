@@ -1,5 +1,6 @@
-import { readUserFileSync, UserFileError, userText } from "@d-engine/platform/internal";
-import { ConfigError } from "./config-error.js";
+import { readUserFileSync, UserFileError } from "../../platform/user-files/user-file.ts";
+import { userText } from "../../platform/user-files/user-text.ts";
+import { ConfigError } from "./config-error.ts";
 
 /** Several hundred times the size of a file containing every setting. */
 const bytesMax = 1024 * 1024;

@@ -2,11 +2,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "smol-toml";
 import { describe, expect, it } from "vitest";
-import { configurationPage } from "./configuration-page.js";
-import { defaultsJson, defaultsToml } from "./describe-settings.js";
-import { resolveConfig } from "./resolve-config.js";
-import { CONFIG_DEFAULTS, SETTINGS } from "./schema.js";
-import { readToml } from "./toml-file.js";
+import { configurationPage } from "./configuration-page.ts";
+import { defaultsJson, defaultsToml } from "./describe-settings.ts";
+import { resolveConfig } from "./resolve-config.ts";
+import { CONFIG_DEFAULTS, SETTINGS } from "./schema.ts";
+import { readToml } from "./toml-file.ts";
 
 describe("docs/configuration.md", () => {
   it("matches the schema (regenerate with npm run reference)", () => {

@@ -1,6 +1,6 @@
-import { demandWithUnit } from "./describe-settings.js";
-import { type ConfigSetting, SETTINGS } from "./schema.js";
-import { snakeCase } from "./setting-table.js";
+import { demandWithUnit } from "./describe-settings.ts";
+import { type ConfigSetting, SETTINGS } from "./schema.ts";
+import { snakeCase } from "./setting-table.ts";
 
 const INTRODUCTION = `# Configuration
 

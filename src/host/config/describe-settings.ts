@@ -1,7 +1,7 @@
-import { bySection } from "./print-config.js";
-import { configDemandOf } from "./read-value.js";
-import { type ConfigSetting, SETTINGS } from "./schema.js";
-import { tomlLine } from "./toml-text.js";
+import { bySection } from "./print-config.ts";
+import { configDemandOf } from "./read-value.ts";
+import { type ConfigSetting, SETTINGS } from "./schema.ts";
+import { tomlLine } from "./toml-text.ts";
 
 /** Returns a configuration file with every setting commented out at its default. */
 export function defaultsToml(): string {

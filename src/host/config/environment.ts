@@ -1,6 +1,6 @@
-import { withIntendedNames } from "../variable-names.js";
-import { findKey } from "./find-key.js";
-import type { Given } from "./given.js";
+import { withIntendedNames } from "../variable-names.ts";
+import { findKey } from "./find-key.ts";
+import type { Given } from "./given.ts";
 
 /** Environment variables, such as `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,7 @@
-import { nearest } from "@d-engine/client/internal";
-import { type ConfigSetting, SETTINGS, settingNamed } from "./schema.js";
-import { snakeCase } from "./setting-table.js";
-import { UPSTREAM_KEYS, UPSTREAM_REFUSED, type UpstreamKey } from "./upstream-keys.js";
+import { nearest } from "../../client/api/arguments/nearest.ts";
+import { type ConfigSetting, SETTINGS, settingNamed } from "./schema.ts";
+import { snakeCase } from "./setting-table.ts";
+import { UPSTREAM_KEYS, UPSTREAM_REFUSED, type UpstreamKey } from "./upstream-keys.ts";
 
 /** The result of looking up a key from a file or the environment. */
 export type KeyMeaning =

@@ -1,5 +1,5 @@
-import type { ConfigOrigin } from "./config-error.js";
-import type { KeyMeaning } from "./find-key.js";
+import type { ConfigOrigin } from "./config-error.ts";
+import type { KeyMeaning } from "./find-key.ts";
 
 /** One raw value from a configuration source. */
 export interface Given {

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../embedded-engine.js";
-import { loadConfig } from "./load-config.js";
+import { EmbeddedEngine } from "../embedded-engine.ts";
+import { loadConfig } from "./load-config.ts";
 
 let folder: string;
 let file: string;

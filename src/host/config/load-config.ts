@@ -1,14 +1,15 @@
-import { declareOptions, isAnything, isText } from "@d-engine/client/internal";
-import { ownNodeId } from "@d-engine/server";
-import type { LogLevel } from "../cli/log-levels.js";
-import type { EngineConfig } from "../embedded-engine.js";
-import { withIntendedNames } from "../variable-names.js";
-import { type Environment, readEnvironment } from "./environment.js";
-import { readFlags, readOptions } from "./named-values.js";
-import { resolveConfig, type SourcedValues } from "./resolve-config.js";
-import { CONFIG_DEFAULTS } from "./schema.js";
-import type { ConfigValues } from "./setting-table.js";
-import { readTomlFile } from "./toml-file.js";
+import { isAnything, isText } from "../../client/api/arguments/checks.ts";
+import { declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { ownNodeId } from "../../member/server/bootstrap/own-member.ts";
+import type { EngineConfig } from "../embedded-engine.ts";
+import { withIntendedNames } from "../variable-names.ts";
+import { type Environment, readEnvironment } from "./environment.ts";
+import type { LogLevel } from "./log-levels.ts";
+import { readFlags, readOptions } from "./named-values.ts";
+import { resolveConfig, type SourcedValues } from "./resolve-config.ts";
+import { CONFIG_DEFAULTS } from "./schema.ts";
+import type { ConfigValues } from "./setting-table.ts";
+import { readTomlFile } from "./toml-file.ts";
 
 /** Where to read settings. Sources that you leave out are not used. */
 export interface LoadConfigOptions {

@@ -1,6 +1,6 @@
-import type { ConfigOrigin } from "./config-error.js";
-import type { Given } from "./given.js";
-import { settingNamed } from "./schema.js";
+import type { ConfigOrigin } from "./config-error.ts";
+import type { Given } from "./given.ts";
+import { settingNamed } from "./schema.ts";
 
 /** Extracts settings from command-line flags, ignoring all other options. */
 export function readFlags(options: Readonly<Record<string, unknown>>): Given[] {

@@ -1,8 +1,8 @@
-import { resolveSettings } from "@d-engine/server";
-import { oneLine } from "./config-error.js";
-import { mergedValues, type SourcedValues } from "./resolve-config.js";
-import { type ConfigSetting, SETTINGS } from "./schema.js";
-import { tomlLine } from "./toml-text.js";
+import { resolveSettings } from "../../member/server/settings/options.ts";
+import { oneLine } from "./config-error.ts";
+import { mergedValues, type SourcedValues } from "./resolve-config.ts";
+import { type ConfigSetting, SETTINGS } from "./schema.ts";
+import { tomlLine } from "./toml-text.ts";
 
 /** A setting and its effective value. */
 export interface EffectiveSetting {

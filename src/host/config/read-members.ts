@@ -1,11 +1,13 @@
-import { parseHostPort } from "@d-engine/rpc";
 import {
   INITIAL_MEMBERS_MAX,
-  type InitialCluster,
   isClusterPattern,
+} from "../../member/server/bootstrap/cluster-pattern.ts";
+import {
+  type InitialCluster,
   parseInitialCluster,
-} from "@d-engine/server";
-import type { Reading } from "./read-value.js";
+} from "../../member/server/bootstrap/initial-cluster.ts";
+import { parseHostPort } from "../../wire/rpc/endpoints.ts";
+import type { Reading } from "./read-value.ts";
 
 const fix =
   'use a pattern like "node-{1..3}:9081", a string like 1=10.0.0.1:9081,2=10.0.0.2:9081, ' +

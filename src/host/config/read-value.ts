@@ -1,20 +1,15 @@
-import { secretsText } from "@d-engine/backup/internal";
-import { nearest } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { valueMistake } from "@d-engine/platform/internal";
-import { parseEndpoints, parseHostPort } from "@d-engine/rpc";
-import {
-  demandOf,
-  ENGINE_RULES,
-  isZone,
-  problemOf,
-  type SettingRule,
-  ZONE_DEMAND,
-} from "@d-engine/server";
-import { directoryPath } from "../start-config.js";
-import { DURATION_EXAMPLES, durationMsOf } from "./duration.js";
-import { readMembers } from "./read-members.js";
-import type { ConfigRule } from "./schema.js";
+import { isEngineError } from "../../base/errors.ts";
+import { demandOf, problemOf, type SettingRule } from "../../base/settings/setting-rule.ts";
+import { nearest } from "../../client/api/arguments/nearest.ts";
+import { secretsText } from "../../member/backup/format/backup-key.ts";
+import { isZone, ZONE_DEMAND } from "../../member/server/settings/place-settings.ts";
+import { ENGINE_RULES } from "../../member/server/settings/setting-rules.ts";
+import { valueMistake } from "../../platform/user-files/typed-path.ts";
+import { parseEndpoints, parseHostPort } from "../../wire/rpc/endpoints.ts";
+import { directoryPath } from "../start-config.ts";
+import { DURATION_EXAMPLES, durationMsOf } from "./duration.ts";
+import { readMembers } from "./read-members.ts";
+import type { ConfigRule } from "./schema.ts";
 
 /** A parsed value, or the reason why it is invalid. */
 export type Reading =

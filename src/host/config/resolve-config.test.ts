@@ -1,16 +1,16 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isWindows } from "../../../../tools/checks/platforms/skips.js";
-import { ConfigError, type ConfigProblem } from "./config-error.js";
-import { readEnvironment } from "./environment.js";
-import { readFlags, readOptions } from "./named-values.js";
-import { resolveConfig, type SourcedValues } from "./resolve-config.js";
-import { CONFIG_DEFAULTS, SETTINGS } from "./schema.js";
-import { readToml } from "./toml-file.js";
-import { UPSTREAM_REFUSED } from "./upstream-keys.js";
+import { isWindows } from "../../../tools/checks/platforms/skips.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { ConfigError, type ConfigProblem } from "./config-error.ts";
+import { readEnvironment } from "./environment.ts";
+import { readFlags, readOptions } from "./named-values.ts";
+import { resolveConfig, type SourcedValues } from "./resolve-config.ts";
+import { CONFIG_DEFAULTS, SETTINGS } from "./schema.ts";
+import { readToml } from "./toml-file.ts";
+import { UPSTREAM_REFUSED } from "./upstream-keys.ts";
 
 function fromToml(text: string): SourcedValues {
   return resolveConfig([readToml(text, "n.toml")]);

@@ -1,20 +1,17 @@
-import type { SettingConflict } from "@d-engine/core";
-import {
-  ENGINE_DEFAULTS,
-  isClusterPattern,
-  parseInitialCluster,
-  resolveSettings,
-  settingConflicts,
-} from "@d-engine/server";
-import { withEtcdDefaults } from "../etcd-limits.js";
-import { resolvePort } from "../node-port.js";
-import { ConfigError, type ConfigOrigin, type ConfigProblem } from "./config-error.js";
-import { isDuration } from "./duration.js";
-import { suggestPath } from "./find-key.js";
-import type { Given } from "./given.js";
-import { readDuration, readValue } from "./read-value.js";
-import { CONFIG_DEFAULTS, type ConfigSetting, SETTINGS, settingNamed } from "./schema.js";
-import type { ConfigName, ConfigValues } from "./setting-table.js";
+import { isClusterPattern } from "../../member/server/bootstrap/cluster-pattern.ts";
+import { parseInitialCluster } from "../../member/server/bootstrap/initial-cluster.ts";
+import { ENGINE_DEFAULTS, resolveSettings } from "../../member/server/settings/options.ts";
+import { settingConflicts } from "../../member/server/settings/setting-conflicts.ts";
+import type { SettingConflict } from "../../raft/options.ts";
+import { withEtcdDefaults } from "../etcd-limits.ts";
+import { resolvePort } from "../node-port.ts";
+import { ConfigError, type ConfigOrigin, type ConfigProblem } from "./config-error.ts";
+import { isDuration } from "./duration.ts";
+import { suggestPath } from "./find-key.ts";
+import type { Given } from "./given.ts";
+import { readDuration, readValue } from "./read-value.ts";
+import { CONFIG_DEFAULTS, type ConfigSetting, SETTINGS, settingNamed } from "./schema.ts";
+import type { ConfigName, ConfigValues } from "./setting-table.ts";
 
 const shownMax = 80;
 

@@ -1,13 +1,10 @@
-import { CONSOLE_LEVELS } from "@d-engine/console";
-import {
-  ENGINE_DEFAULTS,
-  ENGINE_RULES,
-  type SettingName,
-  type SettingRule,
-} from "@d-engine/server";
-import { LOG_LEVELS } from "../cli/log-levels.js";
-import { ETCD_LIMIT_RULES } from "../etcd-limits.js";
-import { CONSOLE_DEFAULT } from "../node-port.js";
+import type { SettingRule } from "../../base/settings/setting-rule.ts";
+import { CONSOLE_LEVELS } from "../../console/console.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { ENGINE_RULES, type SettingName } from "../../member/server/settings/setting-rules.ts";
+import { ETCD_LIMIT_RULES } from "../etcd-limits.ts";
+import { CONSOLE_DEFAULT } from "../node-port.ts";
+import { LOG_LEVELS } from "./log-levels.ts";
 import {
   type ConfigName,
   type ConfigValues,
@@ -16,8 +13,8 @@ import {
   SECRETS,
   snakeCase,
   tableRows,
-} from "./setting-table.js";
-import { UPSTREAM_KEYS } from "./upstream-keys.js";
+} from "./setting-table.ts";
+import { UPSTREAM_KEYS } from "./upstream-keys.ts";
 
 /** The validation rule for a scalar or structured setting. */
 export type ConfigRule =

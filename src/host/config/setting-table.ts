@@ -1,6 +1,6 @@
-import type { EngineSettings } from "@d-engine/server";
-import type { LogLevel } from "../cli/log-levels.js";
-import type { PortConfig } from "../node-port.js";
+import type { EngineSettings } from "../../member/server/settings/options.ts";
+import type { PortConfig } from "../node-port.ts";
+import type { LogLevel } from "./log-levels.ts";
 
 type Ports = { readonly [K in keyof PortConfig]-?: PortConfig[K] | undefined };
 

@@ -1,18 +1,18 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pathMistake } from "@d-engine/platform/internal";
 import * as fc from "fast-check";
 import { parse } from "smol-toml";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { ConfigError } from "./config-error.js";
-import { readOptions } from "./named-values.js";
-import { effectiveSettings, printedToml } from "./print-config.js";
-import { mergedValues, resolveConfig } from "./resolve-config.js";
-import { type ConfigSetting, SETTINGS } from "./schema.js";
-import { readToml, readTomlFile } from "./toml-file.js";
-import { keyLines } from "./toml-lines.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { pathMistake } from "../../platform/user-files/typed-path.ts";
+import { ConfigError } from "./config-error.ts";
+import { readOptions } from "./named-values.ts";
+import { effectiveSettings, printedToml } from "./print-config.ts";
+import { mergedValues, resolveConfig } from "./resolve-config.ts";
+import { type ConfigSetting, SETTINGS } from "./schema.ts";
+import { readToml, readTomlFile } from "./toml-file.ts";
+import { keyLines } from "./toml-lines.ts";
 
 let folder: string;
 beforeEach(() => {

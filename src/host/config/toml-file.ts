@@ -1,10 +1,10 @@
-import { strangeCharacter } from "@d-engine/platform/internal";
 import { parse, type TomlError } from "smol-toml";
-import { ConfigError, type ConfigProblem } from "./config-error.js";
-import { readConfigText } from "./config-text.js";
-import { findKey, type KeyMeaning } from "./find-key.js";
-import type { Given } from "./given.js";
-import { type KeyLines, keyLines, keyText } from "./toml-lines.js";
+import { strangeCharacter } from "../../platform/user-files/user-text.ts";
+import { ConfigError, type ConfigProblem } from "./config-error.ts";
+import { readConfigText } from "./config-text.ts";
+import { findKey, type KeyMeaning } from "./find-key.ts";
+import type { Given } from "./given.ts";
+import { type KeyLines, keyLines, keyText } from "./toml-lines.ts";
 
 /** Maximum table nesting depth, which exceeds that of any setting. */
 const depthMax = 6;

@@ -1,4 +1,4 @@
-import type { ConfigName } from "./setting-table.js";
+import type { ConfigName } from "./setting-table.ts";
 
 /** A key from the Rust implementation that is equivalent to one of our settings. */
 export interface UpstreamKey {

@@ -1,20 +1,9 @@
 import { stat } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
-import {
-  type BackupCredentials,
-  type BackupCredentialsProvider,
-  BackupKey,
-  type BackupPoint,
-  backupSnapshot,
-  encryptedSource,
-  parseLocation,
-  type RestoreLimit,
-  targetOpener,
-} from "@d-engine/backup/internal";
-import type { Bytes, ClusterAdmin } from "@d-engine/client";
+import { EngineError } from "../../base/errors.ts";
+import type { ClusterAdmin } from "../../client/api/admin/cluster-admin.ts";
 import {
   checkOf,
-  declareCall,
   isAnything,
   isBoolean,
   isBytes,
@@ -22,11 +11,22 @@ import {
   isOptions,
   isSignal,
   isText,
-  toBytes,
-} from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import { type ExportSink, runExport } from "./export-lines.js";
+} from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { Bytes } from "../../client/api/client-types.ts";
+import { toBytes } from "../../client/api/to-bytes.ts";
+import type { RestoreLimit } from "../../member/backup/catalog/choose-backup.ts";
+import { encryptedSource } from "../../member/backup/format/backup-file.ts";
+import { BackupKey } from "../../member/backup/format/backup-key.ts";
+import { type BackupPoint, backupSnapshot } from "../../member/backup/restore/backup-snapshot.ts";
+import { parseLocation } from "../../member/backup/targets/backup-location.ts";
+import { targetOpener } from "../../member/backup/targets/open-target.ts";
+import type {
+  BackupCredentials,
+  BackupCredentialsProvider,
+} from "../../member/backup/targets/s3/backup-credentials.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { type ExportSink, runExport } from "./export-lines.ts";
 
 /** A point in your backups that `exportKeys` reads. */
 export interface ExportedBackup {

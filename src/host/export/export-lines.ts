@@ -1,13 +1,16 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { type StoredKey, StoredKeys, writeNewFile } from "@d-engine/backup/internal";
-import { EngineError, realTime } from "@d-engine/core";
-import { files, filesSync } from "@d-engine/platform/internal";
-import { nodeClock } from "@d-engine/server";
-import { isMissing, storageError } from "@d-engine/server/internal";
-import { endLine, keyLine, startLine } from "./line-format.js";
-import { isDerived, QUEUE_ROOTS, queueKeyOf, STAGE } from "./queue-layout.js";
+import { EngineError } from "../../base/errors.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import { type StoredKey, StoredKeys } from "../../member/backup/restore/stored-keys.ts";
+import { writeNewFile } from "../../member/backup/targets/new-file.ts";
+import { files } from "../../platform/threads/files.ts";
+import { filesSync } from "../../platform/threads/files-sync.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { isMissing, storageError } from "../../store/storage/storage-errors.ts";
+import { endLine, keyLine, startLine } from "./line-format.ts";
+import { isDerived, QUEUE_ROOTS, queueKeyOf, STAGE } from "./queue-layout.ts";
 
 export interface ExportJob {
   /** Streams the state. It may create the directory `scratch`. */

@@ -1,22 +1,17 @@
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
-import type { CallOptions, EngineClient } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  CALL_CHECKS,
-  checkOf,
-  declareCall,
-  isBoolean,
-  isFull,
-  isFunction,
-  isOptions,
-} from "@d-engine/client/internal";
-import { dateMsOf } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { refuseUserFile } from "@d-engine/platform/internal";
-import { KeyWriter } from "./key-writer.js";
-import { QueueImports } from "./queue-imports.js";
-import { type Chunks, readKeyLines } from "./read-lines.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { checkOf, isBoolean, isFunction, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { isFull } from "../../client/api/retry.ts";
+import { dateMsOf } from "../../coordination/recipe-ports.ts";
+import { refuseUserFile } from "../../platform/user-files/user-file.ts";
+import { KeyWriter } from "./key-writer.ts";
+import { QueueImports } from "./queue-imports.ts";
+import { type Chunks, readKeyLines } from "./read-lines.ts";
 
 /** Options for `importKeys`. `timeoutMs` applies to each transaction, not to the whole import. */
 export interface ImportOptions extends CallOptions {

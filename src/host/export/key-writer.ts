@@ -1,8 +1,9 @@
-import type { CallOptions, EngineClient, TxnStep } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { bytesOf, markSteps, outdatedTimeSteps, type Write } from "./queue-imports.js";
-import { refusalOf } from "./read-lines.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { bytesOf, markSteps, outdatedTimeSteps, type Write } from "./queue-imports.ts";
+import { refusalOf } from "./read-lines.ts";
 
 /** A batch is small enough not to hold up the store's other writers. */
 const batchKeysMax = 1_000;

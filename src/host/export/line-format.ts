@@ -11,10 +11,10 @@
  * `modRevision`; see queue-layout.ts.
  */
 import { isUtf8 } from "node:buffer";
-import type { StoredKey } from "@d-engine/backup/internal";
-import { nearest } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { strangeCharacter } from "@d-engine/platform/internal";
+import { EngineError } from "../../base/errors.ts";
+import { nearest } from "../../client/api/arguments/nearest.ts";
+import type { StoredKey } from "../../member/backup/restore/stored-keys.ts";
+import { strangeCharacter } from "../../platform/user-files/user-text.ts";
 
 const FORMAT = "d-engine-export";
 const VERSION = 1;

@@ -7,9 +7,16 @@
  * Stored schedules do not refer to each other, so each is overwritten or kept like an ordinary key.
  */
 import { unescape as unescapeName } from "node:querystring";
-import type { CallOptions, EngineClient, TxnStep } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import { groupCheck, ImportedJobs, nextTimeOf, type QueuePair } from "@d-engine/jobs/internal";
+import { isEngineError } from "../../base/errors.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { TxnStep } from "../../client/api/kv/txn-steps.ts";
+import {
+  groupCheck,
+  ImportedJobs,
+  nextTimeOf,
+  type QueuePair,
+} from "../../jobs/store/imported-jobs.ts";
 import {
   convertBullmq,
   IMPORT_MARK,
@@ -17,8 +24,8 @@ import {
   type QueueKey,
   queueKeyOf,
   STAGE,
-} from "./queue-layout.js";
-import { type NumberedLine, refusalOf } from "./read-lines.js";
+} from "./queue-layout.ts";
+import { type NumberedLine, refusalOf } from "./read-lines.ts";
 
 /** A key to write. */
 export interface Write extends NumberedLine {

@@ -9,7 +9,9 @@
  * The times under `due/` are in the last stage, because a worker that acts on one moves keys of the second.
  * A schedule's time is not exported: an import derives it from the schedule, and writes both together.
  */
-import { BEFORE_ALL, journalOf, numberAt, sortable } from "@d-engine/jobs/internal";
+
+import { numberAt, sortable } from "../../jobs/core/sortable.ts";
+import { BEFORE_ALL, journalOf } from "../../jobs/store/imported-jobs.ts";
 
 export const QUEUE_ROOTS = ["_coordination/bullmq/", "_coordination/jobs/"] as const;
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
-import { EngineError } from "@d-engine/core";
-import { utf16Of } from "@d-engine/platform/internal";
-import { type KeyLine, LINE_BYTES_MAX, LineProblem, parseLine } from "./line-format.js";
+import { EngineError } from "../../base/errors.ts";
+import { utf16Of } from "../../platform/user-files/user-text.ts";
+import { type KeyLine, LINE_BYTES_MAX, LineProblem, parseLine } from "./line-format.ts";
 
 export type Chunks = AsyncIterable<Uint8Array | string> | Iterable<Uint8Array | string>;
 

@@ -1,11 +1,11 @@
 /** Keeps a guest's cluster settings from being ignored, although only the host's are in force. */
-import type { ClusterMembers } from "@d-engine/client";
-import { checkGuestJoin } from "@d-engine/server/internal";
-import { nodeSettingsOf } from "../embedded-engine.js";
-import { engineSettingsOf } from "./engine-settings.js";
-import type { HostElection } from "./host-election.js";
-import { hostName } from "./host-precedence.js";
-import type { HostStatus } from "./host-status.js";
+import type { ClusterMembers } from "../../client/api/admin/cluster-admin.ts";
+import { checkGuestJoin } from "../../member/server/join/join-target.ts";
+import { nodeSettingsOf } from "../embedded-engine.ts";
+import { engineSettingsOf } from "./engine-settings.ts";
+import type { HostElection } from "./host-election.ts";
+import { hostName } from "./host-precedence.ts";
+import type { HostStatus } from "./host-status.ts";
 
 /** For a guest that would listen: refuses a store that does not fit its settings. */
 export async function checkStore(election: HostElection, status: HostStatus): Promise<void> {

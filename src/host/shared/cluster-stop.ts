@@ -1,7 +1,11 @@
-import type { KeyValue } from "@d-engine/client";
-import { type AbstractKvClient, backendOver, PrimaryClient } from "@d-engine/client/internal";
-import { recipesRoot } from "@d-engine/coordination/internal";
-import { type Clock, type Logger, sleep } from "@d-engine/core";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { KeyValue } from "../../client/api/client-types.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { backendOver } from "../../client/api/kv/backend.ts";
+import { PrimaryClient } from "../../client/api/sessions/primary-client.ts";
+import { recipesRoot } from "../../coordination/recipe-keys.ts";
 
 export interface ClusterStopSetup {
   readonly client: AbstractKvClient;

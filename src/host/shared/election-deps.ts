@@ -1,11 +1,16 @@
-import type { Clock, Logger } from "@d-engine/core";
-import { guardedLogger, nodeClock } from "@d-engine/server";
-import { type GuestDirectory, openGuestDirectory } from "@d-engine/server/internal";
-import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
-import { isThreadFailure } from "../thread/engine-thread.js";
-import { ThreadedEngine } from "../thread/threaded-engine.js";
-import { engineSettingsOf, listens } from "./engine-settings.js";
-import type { SharedConfig } from "./shared-engine.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import {
+  type GuestDirectory,
+  openGuestDirectory,
+} from "../../member/server/local/guest-directory.ts";
+import { guardedLogger } from "../../member/server/observability/guarded-hooks.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.ts";
+import { isThreadFailure } from "../thread/engine-thread.ts";
+import { ThreadedEngine } from "../thread/threaded-engine.ts";
+import { engineSettingsOf, listens } from "./engine-settings.ts";
+import type { SharedConfig } from "./shared-engine.ts";
 
 /** The dependencies of `HostElection`, which tests replace. */
 export interface ElectionDeps {

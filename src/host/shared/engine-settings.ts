@@ -1,5 +1,5 @@
-import type { ClaimingConfig } from "../embedded-engine.js";
-import type { SharedConfig } from "./shared-engine.js";
+import type { ClaimingConfig } from "../embedded-engine.ts";
+import type { SharedConfig } from "./shared-engine.ts";
 
 /** Leaves out the options that only a `SharedEngine` has. */
 export function engineSettingsOf(given: SharedConfig & ClaimingConfig): ClaimingConfig {

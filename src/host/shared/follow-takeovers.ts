@@ -1,9 +1,11 @@
-import { nodeClock } from "@d-engine/server";
-import { followStartup, isMissing, localPortName } from "@d-engine/server/internal";
-import type { HostElection } from "./host-election.js";
-import { HostProbe } from "./host-probe.js";
-import { findSuccessor } from "./successor.js";
-import { Takeover } from "./takeover.js";
+import { followStartup } from "../../member/server/local/startup-marker.ts";
+import { HOST_SOCKET_NAME as localPortName } from "../../store/storage/node/held-lock.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { isMissing } from "../../store/storage/storage-errors.ts";
+import type { HostElection } from "./host-election.ts";
+import { HostProbe } from "./host-probe.ts";
+import { findSuccessor } from "./successor.ts";
+import { Takeover } from "./takeover.ts";
 
 /**
  * Follows each takeover of the election's directory. Leases get the time for which the next host

@@ -1,38 +1,36 @@
 import { resolve } from "node:path";
-import type { Lease } from "@d-engine/client";
-import type { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError, type Logger, silentLogger, sleep } from "@d-engine/core";
-import {
-  type GuestLink,
-  guardedLogger,
-  lockHolder,
-  ProcessRef,
-  SharedClient,
-  type SharedSurroundings,
-} from "@d-engine/server";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { type Logger, silentLogger } from "../../base/ports/logger.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { Lease } from "../../client/api/kv/lease.ts";
+import { EngineFailure } from "../../member/server/engine-failure.ts";
+import { isNotListeningError, notListeningError } from "../../member/server/join/directory-fit.ts";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import type { GuestLink } from "../../member/server/local/guest-link.ts";
+import { HostConnection } from "../../member/server/local/host-connection.ts";
+import type { SharedSurroundings } from "../../member/server/local/shared-backend.ts";
+import { SharedClient } from "../../member/server/local/shared-client.ts";
+import type { DirectoryStandby } from "../../member/server/local/standby/directory-standby.ts";
+import { isSuspended } from "../../member/server/local/suspended.ts";
+import { guardedLogger } from "../../member/server/observability/guarded-hooks.ts";
+import { ProcessRef } from "../../member/server/process-ref.ts";
 import {
   awaitHolderExit,
-  type DirectoryStandby,
-  EngineFailure,
-  errnoOf,
-  type GuestDirectory,
   type HolderExit,
-  HostConnection,
-  isNotListeningError,
-  isSuspended,
-  notListeningError,
-  storageError,
-} from "@d-engine/server/internal";
-import type { EmbeddedEngine } from "../embedded-engine.js";
-import type { ThreadedEngine } from "../thread/threaded-engine.js";
-import { type ElectionDeps, nodeElectionDeps } from "./election-deps.js";
-import { listens } from "./engine-settings.js";
-import { explainHost, type HostState, type NamedProcess } from "./host-errors.js";
-import { HostFailures, isOutdatedStoreError } from "./host-failures.js";
-import { HostProbe } from "./host-probe.js";
-import { HostSource } from "./host-source.js";
-import { JoinedDirectory } from "./joined-directory.js";
-import { NewHost } from "./new-host.js";
+  lockHolder,
+} from "../../store/storage/node/lock-holder.ts";
+import { errnoOf, storageError } from "../../store/storage/storage-errors.ts";
+import type { EmbeddedEngine } from "../embedded-engine.ts";
+import type { ThreadedEngine } from "../thread/threaded-engine.ts";
+import { type ElectionDeps, nodeElectionDeps } from "./election-deps.ts";
+import { listens } from "./engine-settings.ts";
+import { explainHost, type HostState, type NamedProcess } from "./host-errors.ts";
+import { HostFailures, isOutdatedStoreError } from "./host-failures.ts";
+import { HostProbe } from "./host-probe.ts";
+import { HostSource } from "./host-source.ts";
+import { JoinedDirectory } from "./joined-directory.ts";
+import { NewHost } from "./new-host.ts";
 import {
   checkHiddenHost,
   type HiddenHost,
@@ -40,12 +38,12 @@ import {
   otherUserError,
   type ReachOptions,
   reachHost,
-} from "./reach-host.js";
-import type { SharedConfig } from "./shared-engine.js";
-import { SilentHost } from "./silent-host.js";
-import { awaitsBetterHost } from "./successor.js";
-import { SuspensionProbe } from "./suspension-probe.js";
-import type { Takeover } from "./takeover.js";
+} from "./reach-host.ts";
+import type { SharedConfig } from "./shared-engine.ts";
+import { SilentHost } from "./silent-host.ts";
+import { awaitsBetterHost } from "./successor.ts";
+import { SuspensionProbe } from "./suspension-probe.ts";
+import type { Takeover } from "./takeover.ts";
 
 export interface HostElectionConfig extends SharedConfig {
   /**

@@ -1,5 +1,6 @@
-import { assertNever, EngineError, type EngineErrorCode } from "@d-engine/core";
-import { thisPlatform } from "@d-engine/platform";
+import { EngineError, type EngineErrorCode } from "../../base/errors.ts";
+import { assertNever } from "../../base/invariant.ts";
+import { thisPlatform } from "../../platform/this-platform.ts";
 
 /** A process, as messages name it. */
 export interface NamedProcess {

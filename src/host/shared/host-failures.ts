@@ -1,6 +1,7 @@
-import { type Clock, isEngineError } from "@d-engine/core";
-import { isResourceShortage } from "@d-engine/core/internal";
-import { FINAL_CODES } from "../final-errors.js";
+import { isResourceShortage } from "../../base/errno.ts";
+import { isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { FINAL_CODES } from "../final-errors.ts";
 
 /** The last host releases its ports only after the directory, so a successor tries this often. */
 const bindAttemptsMax = 10;

@@ -1,8 +1,8 @@
-import { nodeClock } from "@d-engine/server";
 import { expect, it, vi } from "vitest";
-import type { HostElection } from "./host-election.js";
-import { claimPrecedence } from "./host-precedence.js";
-import type { HostStatus } from "./host-status.js";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { HostElection } from "./host-election.ts";
+import { claimPrecedence } from "./host-precedence.ts";
+import type { HostStatus } from "./host-status.ts";
 
 /** Starts a guest whose hosts all agree to hand over. */
 function guest(clock = nodeClock) {

@@ -1,11 +1,12 @@
 /** Makes a process the host if it would listen or take backups, and the host does not. */
-import { isEngineError, sleep } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import type { EngineStatus, HostDuty } from "@d-engine/server/internal";
-import { withEtcdDefaults } from "../etcd-limits.js";
-import { hashSettings } from "../host-settings.js";
-import type { HostElection } from "./host-election.js";
-import type { HostStatus } from "./host-status.js";
+import { isEngineError } from "../../base/errors.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { EngineStatus, HostDuty } from "../../member/server/control/control-calls.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { withEtcdDefaults } from "../etcd-limits.ts";
+import { hashSettings } from "../host-settings.ts";
+import type { HostElection } from "./host-election.ts";
+import type { HostStatus } from "./host-status.ts";
 
 /** Each handover pauses all processes, so one that keeps failing to host stops asking. */
 const requestsMax = 3;

@@ -1,5 +1,6 @@
-import type { Clock } from "@d-engine/core";
-import { awaitHolderResponse, type GuestDirectory } from "@d-engine/server/internal";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { awaitHolderResponse } from "../../store/storage/node/lock-holder.ts";
 
 /** Measures for how long the event loop of a lock's holder has not run, with one request at a time. */
 export class HostProbe {

@@ -1,4 +1,4 @@
-import type { ChangeSource } from "@d-engine/client/internal";
+import type { ChangeSource } from "../../client/api/changes.ts";
 
 /** The process whose engine has a data directory open. */
 export interface HostInfo {

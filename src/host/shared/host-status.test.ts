@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from "vitest";
-import { EngineProxy } from "../engine-proxy.js";
-import type { HostElection } from "./host-election.js";
-import { HostSource } from "./host-source.js";
-import { HostStatus } from "./host-status.js";
+import { EngineProxy } from "../engine-proxy.ts";
+import type { HostElection } from "./host-election.ts";
+import { HostSource } from "./host-source.ts";
+import { HostStatus } from "./host-status.ts";
 
 const leader = { leaderId: 2, term: 1 };
 

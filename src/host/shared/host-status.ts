@@ -1,21 +1,26 @@
-import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import type { AdminCaller, ChangeSource } from "@d-engine/client/internal";
-import { isEngineError, type LogIndex, sleep, type Term } from "@d-engine/core";
-import { type NodeState, nodeClock, ProcessRef } from "@d-engine/server";
+import { isEngineError } from "../../base/errors.ts";
+import type { LogIndex, Term } from "../../base/ids.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import type { ChangeSource } from "../../client/api/changes.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../../client/api/client-types.ts";
+import type { AdminCaller } from "../../client/remote/admin/admin-caller.ts";
+import type { NodeState } from "../../member/node/driver/lifecycle.ts";
 import {
-  acrossTakeover,
   type ControlPort,
-  callHost,
   type EngineStatus,
   optionsOf,
-  statusPart,
-} from "@d-engine/server/internal";
-import type { DistantNode } from "../engine-proxy.js";
-import type { Readiness } from "../node-view.js";
-import { checkStore } from "./cluster-settings.js";
-import type { HostElection } from "./host-election.js";
-import { describeSilence } from "./host-errors.js";
-import { claimPrecedence } from "./host-precedence.js";
+} from "../../member/server/control/control-calls.ts";
+import { callHost } from "../../member/server/control/control-service.ts";
+import { statusPart } from "../../member/server/control/status-part.ts";
+import { acrossTakeover } from "../../member/server/local/across-takeover.ts";
+import { ProcessRef } from "../../member/server/process-ref.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { DistantNode } from "../engine-proxy.ts";
+import type { Readiness } from "../node-view.ts";
+import { checkStore } from "./cluster-settings.ts";
+import type { HostElection } from "./host-election.ts";
+import { describeSilence } from "./host-errors.ts";
+import { claimPrecedence } from "./host-precedence.ts";
 
 /** How often a guest asks for the leader of a cluster. */
 const clusterPollMs = 500;

@@ -1,9 +1,11 @@
-import { processLabel } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { Presence } from "@d-engine/server";
-import { DIRECTORY_CHECK_MS, type GuestDirectory } from "@d-engine/server/internal";
-import type { ElectionDeps } from "./election-deps.js";
-import type { HostDuties } from "./successor.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports/clock.ts";
+import { processLabel } from "../../coordination/ownership/process-label.ts";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { Presence } from "../../member/server/local/presence.ts";
+import { DIRECTORY_CHECK_MS } from "../../store/storage/node/directory-monitor.ts";
+import type { ElectionDeps } from "./election-deps.ts";
+import type { HostDuties } from "./successor.ts";
 
 /**
  * A host or guest process's state in a shared directory: the directory and store that the process

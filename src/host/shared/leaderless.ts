@@ -1,7 +1,7 @@
-import type { Timer } from "@d-engine/core";
-import { nodeClock } from "@d-engine/server";
-import type { HostElection } from "./host-election.js";
-import { type HostStatus, isAlone } from "./host-status.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { HostElection } from "./host-election.ts";
+import { type HostStatus, isAlone } from "./host-status.ts";
 
 /** No ordinary election takes this long. */
 const leaderlessMsMax = 5_000;

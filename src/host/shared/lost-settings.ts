@@ -1,9 +1,9 @@
-import { guardedHooks } from "@d-engine/server";
-import { backupLogger } from "@d-engine/server/internal";
-import { hashSettings, lostSettings } from "../host-settings.js";
-import type { HostElection } from "./host-election.js";
-import type { HostStatus } from "./host-status.js";
-import type { SharedConfig } from "./shared-engine.js";
+import { backupLogger } from "../../member/server/backups/start-backups.ts";
+import { guardedHooks } from "../../member/server/observability/guarded-hooks.ts";
+import { hashSettings, lostSettings } from "../host-settings.ts";
+import type { HostElection } from "./host-election.ts";
+import type { HostStatus } from "./host-status.ts";
+import type { SharedConfig } from "./shared-engine.ts";
 
 /**
  * Records in the directory which settings of this process are not in force, so that a health check in

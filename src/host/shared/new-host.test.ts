@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { ManualClock } from "../../../storage/src/testing/manual-clock.js";
-import { HostSource } from "./host-source.js";
-import { NAMING_MS_MAX, NewHost } from "./new-host.js";
+import { ManualClock } from "../../store/storage/testing/manual-clock.ts";
+import { HostSource } from "./host-source.ts";
+import { NAMING_MS_MAX, NewHost } from "./new-host.ts";
 
 it("holds results until the host is known, but only once for each takeover", async () => {
   const [host, clock] = [new HostSource(), new ManualClock()];

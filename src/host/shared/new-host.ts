@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import type { HostSource } from "./host-source.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { HostSource } from "./host-source.ts";
 
 /** If the election cannot identify a host that responds, results wait only once, for this long. */
 export const NAMING_MS_MAX = 2_000;

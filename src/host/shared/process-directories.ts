@@ -1,14 +1,15 @@
 import { resolve } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { files } from "@d-engine/platform/internal";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
-import { DirectoryStandby, isMarkedAlone } from "@d-engine/server/internal";
-import { followTakeovers } from "./follow-takeovers.js";
-import { HostElection } from "./host-election.js";
-import { HostStatus, isAlone, isIsolated } from "./host-status.js";
-import { followLeader } from "./leaderless.js";
-import { LostSettings } from "./lost-settings.js";
-import type { SharedConfig } from "./shared-engine.js";
+import { EngineError } from "../../base/errors.ts";
+import { isMarkedAlone } from "../../member/server/local/standby/alone-marker.ts";
+import { DirectoryStandby } from "../../member/server/local/standby/directory-standby.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { files } from "../../platform/threads/files.ts";
+import { followTakeovers } from "./follow-takeovers.ts";
+import { HostElection } from "./host-election.ts";
+import { HostStatus, isAlone, isIsolated } from "./host-status.ts";
+import { followLeader } from "./leaderless.ts";
+import { LostSettings } from "./lost-settings.ts";
+import type { SharedConfig } from "./shared-engine.ts";
 
 /** This process's part in a shared directory. */
 interface OpenDirectory {

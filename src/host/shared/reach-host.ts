@@ -1,12 +1,17 @@
-import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { thisPlatform } from "@d-engine/platform";
-import { askLockHolder, type LockHolder, lockHolder } from "@d-engine/server";
-import { type GuestDirectory, hasHiddenContender } from "@d-engine/server/internal";
-import { HostProbe } from "./host-probe.js";
-import type { NewHost } from "./new-host.js";
-import { unresponsiveHostMessage } from "./silent-host.js";
-import { SuspensionProbe } from "./suspension-probe.js";
+import { EngineError } from "../../base/errors.ts";
+import { BLOCKED_MS_MAX } from "../../client/api/kv/standby.ts";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { thisPlatform } from "../../platform/this-platform.ts";
+import {
+  askLockHolder,
+  hasHiddenContender,
+  type LockHolder,
+  lockHolder,
+} from "../../store/storage/node/lock-holder.ts";
+import { HostProbe } from "./host-probe.ts";
+import type { NewHost } from "./new-host.ts";
+import { unresponsiveHostMessage } from "./silent-host.ts";
+import { SuspensionProbe } from "./suspension-probe.ts";
 
 /** A host that has not responded for this long is considered suspended or blocked. */
 const frozenMs = 10_000;

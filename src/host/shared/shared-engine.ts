@@ -1,21 +1,28 @@
 import { randomUUID } from "node:crypto";
-import type { EngineClient, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import { type AbstractKvClient, Changes, RecipeScope, traced } from "@d-engine/client/internal";
-import type { EngineError } from "@d-engine/core";
-import { ENGINE_DEFAULTS, guardedLogger, type NodeState, nodeClock } from "@d-engine/server";
-import { acrossTakeover } from "@d-engine/server/internal";
-import type { EngineConfig } from "../embedded-engine.js";
-import type { Engine } from "../engine.js";
-import type { DirectoryAccess } from "../engine-handle.js";
-import { EngineProxy, memberClocksOf } from "../engine-proxy.js";
-import { explainLimit, limitsOf } from "../limits-in-force.js";
-import { type StartArgument, startConfigOf } from "../start-config.js";
-import type { WaitReadyOptions } from "../wait-ready.js";
-import { ClusterStop } from "./cluster-stop.js";
-import type { HostElection } from "./host-election.js";
-import type { HostInfo } from "./host-source.js";
-import type { HostStatus } from "./host-status.js";
-import { type DirectoryUse, useDirectory } from "./process-directories.js";
+import type { EngineError } from "../../base/errors.ts";
+import { Changes } from "../../client/api/changes.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { RecipeScope } from "../../client/api/recipe-scope.ts";
+import { traced } from "../../client/api/traced.ts";
+import type { NodeState } from "../../member/node/driver/lifecycle.ts";
+import { acrossTakeover } from "../../member/server/local/across-takeover.ts";
+import { guardedLogger } from "../../member/server/observability/guarded-hooks.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { EngineConfig } from "../embedded-engine.ts";
+import type { Engine } from "../engine.ts";
+import type { DirectoryAccess } from "../engine-handle.ts";
+import { EngineProxy, memberClocksOf } from "../engine-proxy.ts";
+import { explainLimit, limitsOf } from "../limits-in-force.ts";
+import { type StartArgument, startConfigOf } from "../start-config.ts";
+import type { WaitReadyOptions } from "../wait-ready.ts";
+import { ClusterStop } from "./cluster-stop.ts";
+import type { HostElection } from "./host-election.ts";
+import type { HostInfo } from "./host-source.ts";
+import type { HostStatus } from "./host-status.ts";
+import { type DirectoryUse, useDirectory } from "./process-directories.ts";
 
 /** The settings of an `EmbeddedEngine`, plus options for sharing the directory. */
 export interface SharedConfig extends EngineConfig {

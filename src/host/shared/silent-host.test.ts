@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { HostProbe } from "./host-probe.js";
-import { HostSource } from "./host-source.js";
-import { SilentHost } from "./silent-host.js";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import { HostProbe } from "./host-probe.ts";
+import { HostSource } from "./host-source.ts";
+import { SilentHost } from "./silent-host.ts";
 
 /** A guest whose host responds unless `block` has been called. */
 function guest({ isSuspended = false } = {}) {

@@ -1,9 +1,11 @@
-import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
-import { type Clock, type Logger, sleep } from "@d-engine/core";
-import { thisPlatform } from "@d-engine/platform";
-import { type NamedProcess, nameOf } from "./host-errors.js";
-import type { HostProbe } from "./host-probe.js";
-import type { HostInfo, HostSource } from "./host-source.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { BLOCKED_MS_MAX } from "../../client/api/kv/standby.ts";
+import { thisPlatform } from "../../platform/this-platform.ts";
+import { type NamedProcess, nameOf } from "./host-errors.ts";
+import type { HostProbe } from "./host-probe.ts";
+import type { HostInfo, HostSource } from "./host-source.ts";
 
 export interface SilentHostSetup {
   readonly host: HostSource;

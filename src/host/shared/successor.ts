@@ -1,11 +1,9 @@
-import { processOf } from "@d-engine/coordination/internal";
-import {
-  type GuestDirectory,
-  isSuspended,
-  listSharers,
-  livingHolder,
-} from "@d-engine/server/internal";
-import type { HostProbe } from "./host-probe.js";
+import { processOf } from "../../coordination/ownership/process-label.ts";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { listSharers } from "../../member/server/local/sharers.ts";
+import { isSuspended } from "../../member/server/local/suspended.ts";
+import { livingHolder } from "../../store/storage/node/lock-holder.ts";
+import type { HostProbe } from "./host-probe.ts";
 
 /** A living process that is becoming the host. */
 export interface Successor {

@@ -1,4 +1,5 @@
-import { type GuestDirectory, isHolderSuspended } from "@d-engine/server/internal";
+import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { isHolderSuspended } from "../../member/server/local/suspended.ts";
 
 /** The minimum time between two checks. Without a pid, each one reads all of `/proc`. */
 const checkMs = 500;

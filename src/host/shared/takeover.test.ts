@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import type { Successor } from "./successor.js";
-import { Takeover } from "./takeover.js";
+import { VirtualClock } from "../../member/node/driver/testing/virtual-clock.ts";
+import type { Successor } from "./successor.ts";
+import { Takeover } from "./takeover.ts";
 
 const candidate = {
   pid: 7,

@@ -1,7 +1,9 @@
-import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
-import { type Clock, type Logger, sleep } from "@d-engine/core";
-import { nameOf } from "./host-errors.js";
-import type { Successor } from "./successor.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { BLOCKED_MS_MAX } from "../../client/api/kv/standby.ts";
+import { nameOf } from "./host-errors.ts";
+import type { Successor } from "./successor.ts";
 
 export interface TakeoverSetup {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
-import type { LeaderInfo } from "@d-engine/client";
-import type { NodeId, Term } from "@d-engine/core";
+import type { NodeId, Term } from "../../base/ids.ts";
+import type { LeaderInfo } from "../../client/api/client-types.ts";
 
 /** A source of leader changes that a test controls. */
 export class ScriptedLeaders {

@@ -4,9 +4,9 @@ import {
   type BackupCredentialsProvider,
   CredentialsError,
   functionSource,
-} from "@d-engine/backup/internal";
-import { nodeClock } from "@d-engine/server";
-import type { CredentialsReply, WorkerMessage } from "./worker-messages.js";
+} from "../../member/backup/targets/s3/backup-credentials.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { CredentialsReply, WorkerMessage } from "./worker-messages.ts";
 
 /*
  * A function cannot be cloned, so `backupCredentials` stays in the parent thread and the worker

@@ -1,13 +1,15 @@
 import { channel } from "node:diagnostics_channel";
 import { createRequire } from "node:module";
 import { SHARE_ENV, Worker } from "node:worker_threads";
-import { checkedCredentials } from "@d-engine/backup/internal";
-import { EngineError } from "@d-engine/core";
-import { type guardedHooks, receivedError } from "@d-engine/server";
-import { sameHeapLimits, VERSION } from "@d-engine/server/internal";
-import { credentialsReply } from "./credential-bridge.js";
-import { writeLine } from "./line-sender.js";
-import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.js";
+import { EngineError } from "../../base/errors.ts";
+import { checkedCredentials } from "../../member/backup/targets/s3/backup-credentials.ts";
+import { receivedError } from "../../member/server/control/sendable.ts";
+import { sameHeapLimits } from "../../member/server/memory-limits.ts";
+import type { guardedHooks } from "../../member/server/observability/guarded-hooks.ts";
+import { VERSION } from "../../member/server/version.ts";
+import { credentialsReply } from "./credential-bridge.ts";
+import { writeLine } from "./line-sender.ts";
+import type { StartedWorker, WorkerMessage, WorkerStart } from "./worker-messages.ts";
 
 /** Whether an error of a start means that no thread could run the engine. */
 export function isThreadFailure(error: unknown): error is Error {

@@ -1,12 +1,14 @@
 import { subscribe } from "node:diagnostics_channel";
 import { parentPort, workerData } from "node:worker_threads";
-import { invariant } from "@d-engine/core";
-import { ENGINE_DEFAULTS, sentError } from "@d-engine/server";
-import { DIAGNOSTICS_CHANNELS, VERSION } from "@d-engine/server/internal";
-import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.js";
-import { parentProvider } from "./credential-bridge.js";
-import { LineSender } from "./line-sender.js";
-import type { WorkerMessage, WorkerStart } from "./worker-messages.js";
+import { invariant } from "../../base/invariant.ts";
+import { sentError } from "../../member/server/control/sendable.ts";
+import { DIAGNOSTICS_CHANNELS } from "../../member/server/observability/diagnostics.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { VERSION } from "../../member/server/version.ts";
+import { type ClaimingConfig, EmbeddedEngine } from "../embedded-engine.ts";
+import { parentProvider } from "./credential-bridge.ts";
+import { LineSender } from "./line-sender.ts";
+import type { WorkerMessage, WorkerStart } from "./worker-messages.ts";
 
 /*
  * The entry point of a `ThreadedEngine`'s worker, which runs an ordinary engine and serves the

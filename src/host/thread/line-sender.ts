@@ -1,6 +1,7 @@
 import type { MessagePort } from "node:worker_threads";
-import { type LogFields, type Logger, receivedError, sentError } from "@d-engine/server";
-import type { SentLine, WorkerMessage } from "./worker-messages.js";
+import type { LogFields, Logger } from "../../base/ports/logger.ts";
+import { receivedError, sentError } from "../../member/server/control/sendable.ts";
+import type { SentLine, WorkerMessage } from "./worker-messages.ts";
 
 /** Maximum number of log lines queued for a busy parent. Further lines are dropped and counted. */
 const unreadMax = 1_000;

@@ -1,11 +1,14 @@
-import type { LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import type { ChangeSource } from "@d-engine/client/internal";
-import type { NodeIdentity } from "@d-engine/core";
-import type { NodeState, ThreadLink } from "@d-engine/server";
-import { atExit, type ControlPort, removeHolderSync } from "@d-engine/server/internal";
-import type { DistantNode } from "../engine-proxy.js";
-import type { Readiness } from "../node-view.js";
-import type { StartedWorker } from "./worker-messages.js";
+import type { ChangeSource } from "../../client/api/changes.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../../client/api/client-types.ts";
+import type { NodeState } from "../../member/node/driver/lifecycle.ts";
+import type { ControlPort } from "../../member/server/control/control-calls.ts";
+import type { ThreadLink } from "../../member/server/thread/thread-link.ts";
+import type { NodeIdentity } from "../../raft/ports/storage-engine.ts";
+import { atExit } from "../../store/storage/node/at-exit.ts";
+import { removeHolderSync } from "../../store/storage/node/held-lock.ts";
+import type { DistantNode } from "../engine-proxy.ts";
+import type { Readiness } from "../node-view.ts";
+import type { StartedWorker } from "./worker-messages.ts";
 
 /** The view of a node in a worker thread. `ended` resolves when that thread has exited. */
 export class ThreadView implements DistantNode {

@@ -1,25 +1,26 @@
 import { resolve } from "node:path";
 import { MessageChannel } from "node:worker_threads";
-import { RecipeScope, withCaller } from "@d-engine/client/internal";
-import { EngineError, type NodeIdentity } from "@d-engine/core";
-import {
-  ENGINE_DEFAULTS,
-  guardedHooks,
-  guardedLogger,
-  localSystem,
-  nodeClock,
-  ThreadClient,
-  ThreadLink,
-} from "@d-engine/server";
-import { DirectoryStandby, EngineFailure, LOCK_NAME } from "@d-engine/server/internal";
-import type { EngineConfig } from "../embedded-engine.js";
-import type { Engine } from "../engine.js";
-import type { DirectoryAccess } from "../engine-handle.js";
-import { EngineProxy, memberClocksOf } from "../engine-proxy.js";
-import { isAlone } from "../shared/host-status.js";
-import { type StartArgument, startConfigOf } from "../start-config.js";
-import { EngineThread } from "./engine-thread.js";
-import { ThreadView } from "./thread-view.js";
+import { EngineError } from "../../base/errors.ts";
+import { RecipeScope } from "../../client/api/recipe-scope.ts";
+import { withCaller } from "../../client/api/traced.ts";
+import { EngineFailure } from "../../member/server/engine-failure.ts";
+import { DirectoryStandby } from "../../member/server/local/standby/directory-standby.ts";
+import { guardedHooks, guardedLogger } from "../../member/server/observability/guarded-hooks.ts";
+import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
+import { ThreadClient } from "../../member/server/thread/thread-client.ts";
+import { ThreadLink } from "../../member/server/thread/thread-link.ts";
+import type { NodeIdentity } from "../../raft/ports/storage-engine.ts";
+import { LOCK_NAME } from "../../store/storage/directory/data-directory.ts";
+import { localSystem } from "../../store/storage/node/local-system.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { EngineConfig } from "../embedded-engine.ts";
+import type { Engine } from "../engine.ts";
+import type { DirectoryAccess } from "../engine-handle.ts";
+import { EngineProxy, memberClocksOf } from "../engine-proxy.ts";
+import { isAlone } from "../shared/host-status.ts";
+import { type StartArgument, startConfigOf } from "../start-config.ts";
+import { EngineThread } from "./engine-thread.ts";
+import { ThreadView } from "./thread-view.ts";
 
 /** The settings of an `EmbeddedEngine`, and one for the thread. */
 export interface ThreadedConfig extends EngineConfig {

@@ -1,8 +1,11 @@
 import type { MessagePort } from "node:worker_threads";
-import type { BackupCredentials } from "@d-engine/backup/internal";
-import type { EngineErrorCode, NodeIdentity, RecoveryProgress } from "@d-engine/core";
-import type { LogFields, SentError, ThreadWelcome } from "@d-engine/server";
-import type { ClaimingConfig } from "../embedded-engine.js";
+import type { EngineErrorCode } from "../../base/errors.ts";
+import type { LogFields } from "../../base/ports/logger.ts";
+import type { BackupCredentials } from "../../member/backup/targets/s3/backup-credentials.ts";
+import type { SentError } from "../../member/server/control/sendable.ts";
+import type { ThreadWelcome } from "../../member/server/thread/thread-messages.ts";
+import type { NodeIdentity, RecoveryProgress } from "../../raft/ports/storage-engine.ts";
+import type { ClaimingConfig } from "../embedded-engine.ts";
 
 /** The `workerData` of an engine's thread. */
 export interface WorkerStart {

@@ -1,10 +1,6 @@
 import { isDate } from "node:util/types";
-import type { CallOptions } from "@d-engine/client";
 import {
-  CALL_CHECKS,
   checkOf,
-  declareCall,
-  declareOptions,
   type FieldChecks,
   isAnything,
   isArray,
@@ -15,15 +11,17 @@ import {
   isOneOf,
   isOptions,
   isText,
-} from "@d-engine/client/internal";
-import { isCheck, isClient } from "@d-engine/coordination/internal";
+} from "../../client/api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
+import { isCheck, isClient } from "../../coordination/recipe-checks.ts";
 import type {
   ChildJob,
   ChildOptions,
   StepDefaults,
   StepOptions,
   WaitForOptions,
-} from "./handler-types.js";
+} from "./handler-types.ts";
 import type {
   AddManyOptions,
   AddOptions,
@@ -40,10 +38,10 @@ import type {
   QueueSettings,
   Retention,
   RetryOptions,
-} from "./job-types.js";
-import type { OutputOptions } from "./output-types.js";
-import type { JobScheduleOptions, SchedulesOptions } from "./schedule-types.js";
-import type { BatchOptions, WorkOptions } from "./worker-types.js";
+} from "./job-types.ts";
+import type { OutputOptions } from "./output-types.ts";
+import type { JobScheduleOptions, SchedulesOptions } from "./schedule-types.ts";
+import type { BatchOptions, WorkOptions } from "./worker-types.ts";
 
 type ArgumentCheck = typeof isText;
 

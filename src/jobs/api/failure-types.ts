@@ -1,5 +1,5 @@
-import type { CallOptions } from "@d-engine/client";
-import type { JobError } from "./job-types.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { JobError } from "./job-types.ts";
 
 /** The jobs that have the same kind of error in the same step. Times are in milliseconds since the epoch. */
 export interface FailureGroup {

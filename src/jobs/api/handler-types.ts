@@ -1,5 +1,5 @@
-import type { Transaction } from "@d-engine/coordination";
-import type { JobOptions } from "./job-types.js";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import type { JobOptions } from "./job-types.ts";
 
 /** One attempt at a job. */
 export interface JobAttempt<Data> {

@@ -1,4 +1,4 @@
-import type { JobError, JobInfo, JobReason, JobState, JobWorker } from "./job-types.js";
+import type { JobError, JobInfo, JobReason, JobState, JobWorker } from "./job-types.ts";
 
 /** An attempt that has started. Times are in milliseconds since the epoch. */
 export interface AttemptInfo {

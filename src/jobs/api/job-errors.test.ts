@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { describeError, PermanentFailure } from "./job-errors.js";
+import { describeError, PermanentFailure } from "./job-errors.ts";
 
 const coded = (error: Error, code: unknown): Error => Object.assign(error, { code });
 const causedBy = (cause: unknown): Error => new PermanentFailure("outer", { cause });

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
-import { withoutTaskFrames } from "@d-engine/coordination/internal";
-import { checkRetryLater } from "./argument-checks.js";
-import type { JobError } from "./job-types.js";
+import { withoutTaskFrames } from "../../coordination/internal/task.ts";
+import { checkRetryLater } from "./argument-checks.ts";
+import type { JobError } from "./job-types.ts";
 
 /** Identifies the class across copies of this package. */
 const permanent = Symbol.for("d-engine.permanent-failure");

@@ -1,5 +1,6 @@
-import type { CallOptions } from "@d-engine/client";
-import type { Transaction, Validator } from "@d-engine/coordination";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import type { Validator } from "../../coordination/validate/validator.ts";
 
 /**
  * The state of a job. A job that is held back by its group counts as `waiting`. One that sleeps, or

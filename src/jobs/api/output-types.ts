@@ -1,4 +1,4 @@
-import type { FollowOptions } from "./job-types.js";
+import type { FollowOptions } from "./job-types.ts";
 
 /** Options for `output`. */
 export interface OutputOptions extends FollowOptions {

@@ -1,16 +1,16 @@
+import { checkLeaseTtl } from "../../coordination/ownership/shared-lease-pool.ts";
 import {
   absentClient,
-  checkLeaseTtl,
   type EarlyCall,
   type Route,
   streams,
   waits,
-} from "@d-engine/coordination/internal";
-import { QueueStore } from "../store/queue-store.js";
-import { EarlyWorker } from "../worker/early-worker.js";
-import { WorkerReports } from "../worker/worker-reports.js";
-import { checkWork, checkWorkInBatches } from "./argument-checks.js";
-import type { BatchOptions, Worker } from "./worker-types.js";
+} from "../../coordination/promised/with-client.ts";
+import { QueueStore } from "../store/queue-store.ts";
+import { EarlyWorker } from "../worker/early-worker.ts";
+import { WorkerReports } from "../worker/worker-reports.ts";
+import { checkWork, checkWorkInBatches } from "./argument-checks.ts";
+import type { BatchOptions, Worker } from "./worker-types.ts";
 
 /** Says what the methods of the queue `name` do before its client exists. */
 export function queueRoutes(name: string) {

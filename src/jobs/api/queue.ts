@@ -1,33 +1,38 @@
-import type { CallOptions, EngineClient } from "@d-engine/client";
-import { traced } from "@d-engine/client/internal";
-import type { Check, Transaction } from "@d-engine/coordination";
-import { checkIn, inTurn, runningOn, withClient } from "@d-engine/coordination/internal";
-import { readHistory } from "../history/read-history.js";
-import { inspectJob, listPage, readStatus, searchPage } from "../inspect/inspect-queue.js";
-import { retryAll, runAllNow } from "../inspect/restart-jobs.js";
-import { groupFailures } from "../inspect/scan/group-failures.js";
-import { sourceOf } from "../inspect/source-of.js";
-import { addJobs } from "../store/add-jobs.js";
-import { Bulk, type Repair } from "../store/bulk.js";
-import { configureQueue } from "../store/configure.js";
-import { followJob } from "../store/follow-job.js";
-import { historySourceOf } from "../store/history-source.js";
-import { JobAdder } from "../store/job-adder.js";
-import { RESULT_BYTES_MAX } from "../store/journal-entry.js";
-import { postMessage } from "../store/mailbox.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { traced } from "../../client/api/traced.ts";
+import type { Check } from "../../coordination/map/codec.ts";
+import { withClient } from "../../coordination/promised/with-client.ts";
+import { runningOn } from "../../coordination/recipe-ports.ts";
+import { inTurn } from "../../coordination/records/update-turns.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import { checkIn } from "../../coordination/validate/validator.ts";
+import { readHistory } from "../history/read-history.ts";
+import { inspectJob, listPage, readStatus, searchPage } from "../inspect/inspect-queue.ts";
+import { retryAll, runAllNow } from "../inspect/restart-jobs.ts";
+import { groupFailures } from "../inspect/scan/group-failures.ts";
+import { sourceOf } from "../inspect/source-of.ts";
+import { addJobs } from "../store/add-jobs.ts";
+import { Bulk, type Repair } from "../store/bulk.ts";
+import { configureQueue } from "../store/configure.ts";
+import { followJob } from "../store/follow-job.ts";
+import { historySourceOf } from "../store/history-source.ts";
+import { JobAdder } from "../store/job-adder.ts";
+import { RESULT_BYTES_MAX } from "../store/journal-entry.ts";
+import { postMessage } from "../store/mailbox.ts";
 import {
   type AddRules,
   type PreparedJob,
   prepareJob,
   rulesOfQueues,
   storableJson,
-} from "../store/prepare-job.js";
-import type { QueueChange } from "../store/queue-change.js";
-import type { ConfigChange } from "../store/queue-config.js";
-import { QueueEvents } from "../store/queue-events.js";
-import { QueueStore } from "../store/queue-store.js";
-import { awaitResult, countJobs, readJobs } from "../store/read-jobs.js";
-import { readOutput } from "../store/read-output.js";
+} from "../store/prepare-job.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import type { ConfigChange } from "../store/queue-config.ts";
+import { QueueEvents } from "../store/queue-events.ts";
+import { QueueStore } from "../store/queue-store.ts";
+import { awaitResult, countJobs, readJobs } from "../store/read-jobs.ts";
+import { readOutput } from "../store/read-output.ts";
 import {
   cancelAll,
   cancelJob,
@@ -36,7 +41,7 @@ import {
   removeAll,
   removeJob,
   retryJob,
-} from "../store/repairs.js";
+} from "../store/repairs.ts";
 import {
   listSchedules,
   pauseSchedule,
@@ -44,12 +49,12 @@ import {
   putSchedule,
   readSchedule,
   removeSchedule,
-} from "../store/schedules.js";
-import { cancelGracefully, runNow, sendSignal } from "../store/waits.js";
-import { Batches } from "../worker/batches.js";
-import { inlineHandlers } from "../worker/handlers.js";
-import { IsolatedHandlers } from "../worker/isolated/isolated-handlers.js";
-import { QueueWorker } from "../worker/queue-worker.js";
+} from "../store/schedules.ts";
+import { cancelGracefully, runNow, sendSignal } from "../store/waits.ts";
+import { Batches } from "../worker/batches.ts";
+import { inlineHandlers } from "../worker/handlers.ts";
+import { IsolatedHandlers } from "../worker/isolated/isolated-handlers.ts";
+import { QueueWorker } from "../worker/queue-worker.ts";
 import {
   checkAdd,
   checkAddMany,
@@ -74,15 +79,15 @@ import {
   checkWork,
   checkWorkInBatches,
   isNewJob,
-} from "./argument-checks.js";
+} from "./argument-checks.ts";
 import type {
   FailureReport,
   FailuresOptions,
   RetryAllOptions,
   RunAllNowOptions,
-} from "./failure-types.js";
-import type { BatchHandler, JobHandler } from "./handler-types.js";
-import type { JobDetails, QueueMinute, QueueStatus } from "./inspection-types.js";
+} from "./failure-types.ts";
+import type { BatchHandler, JobHandler } from "./handler-types.ts";
+import type { JobDetails, QueueMinute, QueueStatus } from "./inspection-types.ts";
 import type {
   AddManyOptions,
   AddOptions,
@@ -102,19 +107,19 @@ import type {
   QueueOptions,
   QueueSettings,
   RetryOptions,
-} from "./job-types.js";
-import type { OutputEvent, OutputOptions } from "./output-types.js";
-import { queueRoutes } from "./queue-routes.js";
+} from "./job-types.ts";
+import type { OutputEvent, OutputOptions } from "./output-types.ts";
+import { queueRoutes } from "./queue-routes.ts";
 import type {
   JobSchedule,
   JobScheduleOptions,
   SchedulePage,
   SchedulesOptions,
-} from "./schedule-types.js";
-import type { SearchOptions, SearchPage } from "./search-types.js";
-import { checkFailures, checkListFilter, checkSearch, selectionOf } from "./selection-checks.js";
-import { isTracing, traceSend } from "./trace-spans.js";
-import type { BatchOptions, Worker, WorkOptions } from "./worker-types.js";
+} from "./schedule-types.ts";
+import type { SearchOptions, SearchPage } from "./search-types.ts";
+import { checkFailures, checkListFilter, checkSearch, selectionOf } from "./selection-checks.ts";
+import { isTracing, traceSend } from "./trace-spans.ts";
+import type { BatchOptions, Worker, WorkOptions } from "./worker-types.ts";
 
 /**
  * Returns the job queue with this name. Every process that uses the name gets the same jobs. A

@@ -1,5 +1,5 @@
-import type { CallOptions } from "@d-engine/client";
-import type { ChangeOptions, JobOptions } from "./job-types.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { ChangeOptions, JobOptions } from "./job-types.ts";
 
 /** Options for `Queue.schedule`. Those of `add` apply to each job of the schedule. */
 export interface JobScheduleOptions

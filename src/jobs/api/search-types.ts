@@ -1,4 +1,4 @@
-import type { JobInfo, JobState, ListOptions } from "./job-types.js";
+import type { JobInfo, JobState, ListOptions } from "./job-types.ts";
 
 /** Options for `search`. */
 export interface SearchOptions<State extends string = JobState>

@@ -1,18 +1,14 @@
 /* Checks the options that select jobs by their failure or their text, for both kinds of queue. */
-import {
-  CALL_CHECKS,
-  checkOf,
-  declareCall,
-  declareOptions,
-  isOneOf,
-  isOptions,
-  nearest,
-} from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { FAILURE_KEY, isFailureKey, isIntegerIn, isState, PAGE_CHECKS } from "./argument-checks.js";
-import type { FailuresOptions, RunAllNowOptions } from "./failure-types.js";
-import type { ListOptions } from "./job-types.js";
-import type { SearchOptions } from "./search-types.js";
+
+import { EngineError } from "../../base/errors.ts";
+import { checkOf, isOneOf, isOptions } from "../../client/api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { nearest } from "../../client/api/arguments/nearest.ts";
+import { CALL_CHECKS } from "../../client/api/client-types.ts";
+import { FAILURE_KEY, isFailureKey, isIntegerIn, isState, PAGE_CHECKS } from "./argument-checks.ts";
+import type { FailuresOptions, RunAllNowOptions } from "./failure-types.ts";
+import type { ListOptions } from "./job-types.ts";
+import type { SearchOptions } from "./search-types.ts";
 
 const searchCharsMax = 400;
 const isSearchText = checkOf(

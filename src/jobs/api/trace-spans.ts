@@ -6,9 +6,9 @@
  * A job may poll for months, or add its own successor, and backends refuse a trace that never ends. So a run
  * or step beyond the limits below starts a new trace, and has only the links.
  */
-import { type ClaimedJob, changed } from "../store/job-record.js";
-import type { PreparedJob } from "../store/prepare-job.js";
-import { describeError, isCancellation, isRetryLater } from "./job-errors.js";
+import { type ClaimedJob, changed } from "../store/job-record.ts";
+import type { PreparedJob } from "../store/prepare-job.ts";
+import { describeError, isCancellation, isRetryLater } from "./job-errors.ts";
 import {
   type Context,
   contextOf,
@@ -17,7 +17,7 @@ import {
   type TraceCarrier,
   useOf,
   withRuns,
-} from "./trace-context.js";
+} from "./trace-context.ts";
 
 type Attributes = Readonly<Record<string, string | number | undefined>>;
 

@@ -1,5 +1,5 @@
-import type { Transaction } from "@d-engine/coordination";
-import type { JobAttempt, StepDefaults } from "./handler-types.js";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import type { JobAttempt, StepDefaults } from "./handler-types.ts";
 
 /** Options for `work`. */
 export interface WorkOptions<Data> {

@@ -1,11 +1,9 @@
-import type { EngineClient } from "@d-engine/client";
-import {
-  AbstractKvClient,
-  type ExchangeCondition,
-  type ExchangeStep,
-  isFull,
-} from "@d-engine/client/internal";
-import { type Clock, isEngineError } from "@d-engine/core";
+import { isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { isFull } from "../../client/api/retry.ts";
+import type { ExchangeCondition, ExchangeStep } from "../../wire/codec/exchange.ts";
 
 type Variable = "key" | "value" | "time" | "argument" | "position" | `.${string}`;
 

@@ -1,20 +1,17 @@
 import { setMaxListeners } from "node:events";
-import type { EngineClient, Lease } from "@d-engine/client";
-import { AbstractKvClient, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
-import {
-  internalsOf,
-  isPassing,
-  retryBackoff,
-  settlesWithin,
-} from "@d-engine/coordination/internal";
-import {
-  abortable,
-  Cancellation,
-  EngineError,
-  invariant,
-  isEngineError,
-  sleep,
-} from "@d-engine/core";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { invariant } from "../../base/invariant.ts";
+import { Cancellation } from "../../base/timing/cancellation.ts";
+import { abortable, sleep } from "../../base/timing/sleep.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { Lease } from "../../client/api/kv/lease.ts";
+import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
+import { txnParts } from "../../client/api/kv/txn-steps.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { retryBackoff } from "../../coordination/internal/retry-backoff.ts";
+import { settlesWithin } from "../../coordination/internal/waiting.ts";
+import { internalsOf } from "../../coordination/recipe-ports.ts";
 
 /** The kind of lease that a worker needs. Workers with equal terms share one. */
 export interface LeaseTerms {

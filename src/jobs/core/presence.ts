@@ -1,17 +1,16 @@
-import type { EngineClient, KeyRecord } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import {
-  dateMsOf,
-  isAccessError,
-  isPassing,
-  type PartHealth,
-  PrefixFollower,
-  processLabel,
-  type RecordChange,
-  retryBackoff,
-} from "@d-engine/coordination/internal";
-import { abortable, type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { LeaseShare, type LeaseTerms } from "./lease-share.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { abortable, sleep } from "../../base/timing/sleep.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import { PrefixFollower, type RecordChange } from "../../coordination/follow/prefix-follower.ts";
+import type { PartHealth } from "../../coordination/internal/part-health.ts";
+import { isAccessError, isPassing } from "../../coordination/internal/passing-errors.ts";
+import { retryBackoff } from "../../coordination/internal/retry-backoff.ts";
+import { processLabel } from "../../coordination/ownership/process-label.ts";
+import { dateMsOf } from "../../coordination/recipe-ports.ts";
+import { LeaseShare, type LeaseTerms } from "./lease-share.ts";
 
 /** The part of a queue's keys that workers watch, and the workers' own keys within it. */
 export const LIVE = "live/";

@@ -1,7 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
-import { loggerOf } from "@d-engine/coordination/internal";
-import type { LogFields } from "@d-engine/core";
-import { describeError } from "../api/job-errors.js";
+import type { LogFields } from "../../base/ports/logger.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { loggerOf } from "../../coordination/recipe-ports.ts";
+import { describeError } from "../api/job-errors.ts";
 
 /** A failed attempt of a job, or of one of its steps. */
 export interface FailedAttempt {

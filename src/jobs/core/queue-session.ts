@@ -1,6 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient, LazySession } from "@d-engine/client/internal";
-import { internalsOf } from "@d-engine/coordination/internal";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { LazySession } from "../../client/api/sessions/lazy-session.ts";
+import { internalsOf } from "../../coordination/recipe-ports.ts";
 
 /** The session is closed once it has been unused for this long, so an idle queue costs nothing. */
 const idleMs = 20_000;

@@ -1,4 +1,4 @@
-import type { TxnCondition } from "@d-engine/client";
+import type { TxnCondition } from "../../client/api/kv/txn-steps.ts";
 
 /**
  * Returns the condition with which a transaction on the queue at `prefix` asks a full store for its job

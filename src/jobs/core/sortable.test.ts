@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { numberAt, sortable } from "./sortable.js";
+import { numberAt, sortable } from "./sortable.ts";
 
 it("sorts like the numbers, whatever follows, and decodes again", async () => {
   const number = fc.oneof(fc.nat(2_000), fc.maxSafeNat());

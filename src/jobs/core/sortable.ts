@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../base/ports/clock.ts";
 
 /**
  * Encodes a non-negative safe integer so that the strings sort like the numbers: one letter for the

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeTrend, encodeTrend, isFailing, RecentAttempts } from "./failure-trend.js";
+import { decodeTrend, encodeTrend, isFailing, RecentAttempts } from "./failure-trend.ts";
 
 const counts = { waiting: 0, delayed: 0, active: 0, completed: 0, failed: 0 };
 const hourMs = 3_600_000;

@@ -3,7 +3,7 @@
  * as soon as the backoffs are longer than its window. So workers store a verdict, which only further
  * attempts can change.
  */
-import type { QueueStatus } from "../api/inspection-types.js";
+import type { QueueStatus } from "../api/inspection-types.ts";
 
 /** A queue starts to fail above the first share of failed attempts, and recovers below the second. */
 const share = { failing: 1 / 2, recovered: 1 / 4 };

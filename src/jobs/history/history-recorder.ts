@@ -1,17 +1,17 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { AbstractKvClient, isFull, RELEASE_TIMEOUT_MS, txnParts } from "@d-engine/client/internal";
-import {
-  addDuration,
-  dateMsOf,
-  internalsOf,
-  isPassing,
-  settlesWithin,
-  spread,
-} from "@d-engine/coordination/internal";
-import { type Clock, isEngineError, type Timer } from "@d-engine/core";
-import { LIVE } from "../core/presence.js";
-import { sessionOf } from "../core/queue-session.js";
-import { textOf } from "../store/job-record.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
+import { type TxnCondition, type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { isFull } from "../../client/api/retry.ts";
+import { addDuration } from "../../coordination/internal/durations.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { spread } from "../../coordination/internal/retry-backoff.ts";
+import { settlesWithin } from "../../coordination/internal/waiting.ts";
+import { dateMsOf, internalsOf } from "../../coordination/recipe-ports.ts";
+import { LIVE } from "../core/presence.ts";
+import { sessionOf } from "../core/queue-session.ts";
+import { textOf } from "../store/job-record.ts";
 import {
   HISTORY,
   type HistorySource,
@@ -21,8 +21,8 @@ import {
   Tallies,
   TOTALS,
   writesToAdd,
-} from "./stored-history.js";
-import { AddedTotals, ATTEMPT_OUTCOMES, type AttemptOutcome } from "./stored-totals.js";
+} from "./stored-history.ts";
+import { AddedTotals, ATTEMPT_OUTCOMES, type AttemptOutcome } from "./stored-totals.ts";
 
 /** Figures are stored this long after the first of them, plus up to half as long to spread workers out. */
 const flushDelayMs = 2_000;

@@ -1,8 +1,8 @@
-import type { CallOptions } from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { dateMsOf } from "@d-engine/coordination/internal";
-import type { QueueMinute } from "../api/inspection-types.js";
-import { WORKERS } from "../core/presence.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { dateMsOf } from "../../coordination/recipe-ports.ts";
+import type { QueueMinute } from "../api/inspection-types.ts";
+import { WORKERS } from "../core/presence.ts";
 import {
   HISTORY,
   type HistorySource,
@@ -10,8 +10,8 @@ import {
   MINUTES,
   minuteOf,
   Tallies,
-} from "./stored-history.js";
-import { countOlder, type ReadRange } from "./waiting-ages.js";
+} from "./stored-history.ts";
+import { countOlder, type ReadRange } from "./waiting-ages.ts";
 
 /** Returns the last 60 minutes of a queue, oldest first. See `HistoryRecorder` for the method. */
 export async function readHistory(

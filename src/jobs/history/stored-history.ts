@@ -13,9 +13,11 @@
  * time-entries). All workers add to the same keys, so their number does not matter. A key is small,
  * because the store's history keeps each of its versions.
  */
-import type { EngineClient, KeyRange, KeySelection } from "@d-engine/client";
-import { countsIn } from "@d-engine/coordination/internal";
-import { parse, textOf } from "../store/job-record.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { KeyRange } from "../../client/api/kv/range.ts";
+import { countsIn } from "../../coordination/internal/durations.ts";
+import { parse, textOf } from "../store/job-record.ts";
 
 export const HISTORY = "history/";
 export const TOTALS = `${HISTORY}7`;

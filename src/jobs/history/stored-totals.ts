@@ -1,10 +1,11 @@
 /* A queue's totals since it was created. For their key, see stored-history.ts. */
-import type { EngineClient } from "@d-engine/client";
-import { countsIn, type Durations } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { parse } from "../store/job-record.js";
-import { decodeTrend, encodeTrend, type FailureTrend, RecentAttempts } from "./failure-trend.js";
-import { TOTALS } from "./stored-history.js";
+
+import { isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { countsIn, type Durations } from "../../coordination/internal/durations.ts";
+import { parse } from "../store/job-record.ts";
+import { decodeTrend, encodeTrend, type FailureTrend, RecentAttempts } from "./failure-trend.ts";
+import { TOTALS } from "./stored-history.ts";
 
 /** In the order in which they are stored. `failed` is the last attempt of a job. */
 export const ATTEMPT_OUTCOMES = ["completed", "failed", "retried", "step_retried"] as const;

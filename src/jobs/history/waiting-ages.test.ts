@@ -1,8 +1,8 @@
-import type { KeyRange, KeyRecord } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { sortable } from "../core/sortable.js";
-import { type HistorySource, MINUTE_MS } from "./stored-history.js";
-import { countOlder, type ReadRange } from "./waiting-ages.js";
+import type { KeyRange, KeyRecord } from "../../client/index.ts";
+import { sortable } from "../core/sortable.ts";
+import { type HistorySource, MINUTE_MS } from "./stored-history.ts";
+import { countOlder, type ReadRange } from "./waiting-ages.ts";
 
 interface Waiting {
   readonly lane: string;

@@ -3,9 +3,11 @@
  * read whole. A large one is bisected: the store counts any range of keys at once, and within a lane
  * the jobs of a range are no older than one end and no newer than the other.
  */
-import type { KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
-import { textOf } from "../store/job-record.js";
-import { type HistorySource, MINUTE_MS, type Place } from "./stored-history.js";
+
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { KeyRange, RangeOptions } from "../../client/api/kv/range.ts";
+import { textOf } from "../store/job-record.ts";
+import { type HistorySource, MINUTE_MS, type Place } from "./stored-history.ts";
 
 export type ReadRange = (keys: KeySelection, options?: RangeOptions) => Promise<KeyRange>;
 

@@ -1,9 +1,9 @@
-import type { CallOptions } from "@d-engine/client";
-import { assertNever } from "@d-engine/core";
-import type { JobReason } from "../api/job-types.js";
-import { numberAt } from "../core/sortable.js";
-import { isBackingOff, stepBackoffs } from "../store/backoff.js";
-import { readRateUse } from "../store/group-rate.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { JobReason } from "../api/job-types.ts";
+import { numberAt } from "../core/sortable.ts";
+import { isBackingOff, stepBackoffs } from "../store/backoff.ts";
+import { readRateUse } from "../store/group-rate.ts";
 import {
   EXTENDED,
   type JobRecord,
@@ -12,14 +12,14 @@ import {
   parse,
   type StoredWait,
   textOf,
-} from "../store/job-record.js";
-import { isHeldBack } from "../store/queue-change.js";
-import { spanOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { readIndex } from "../store/read-index.js";
-import { type JobHead, readHeads } from "../store/read-jobs.js";
-import { UNDO_ATTEMPTS } from "../store/undoing.js";
-import type { QueueCapacity } from "./read-capacity.js";
+} from "../store/job-record.ts";
+import { isHeldBack } from "../store/queue-change.ts";
+import { spanOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { readIndex } from "../store/read-index.ts";
+import { type JobHead, readHeads } from "../store/read-jobs.ts";
+import { UNDO_ATTEMPTS } from "../store/undoing.ts";
+import type { QueueCapacity } from "./read-capacity.ts";
 import {
   capacityReason,
   childrenReason,
@@ -31,7 +31,7 @@ import {
   overdueReason,
   timeText,
   withUndo,
-} from "./reasons.js";
+} from "./reasons.ts";
 
 /** The jobs that a group has admitted. */
 interface GroupFront {

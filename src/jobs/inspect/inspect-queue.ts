@@ -1,28 +1,28 @@
-import type { CallOptions } from "@d-engine/client";
-import type { AttemptInfo, JobDetails, QueueStatus, StepInfo } from "../api/inspection-types.js";
-import type { JobInfo, JobPage, JobState, ListOptions } from "../api/job-types.js";
-import type { SearchOptions, SearchPage } from "../api/search-types.js";
-import { readFailures } from "../store/failure-log.js";
-import { listGroup } from "../store/list-group.js";
-import type { QueueStore } from "../store/queue-store.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { AttemptInfo, JobDetails, QueueStatus, StepInfo } from "../api/inspection-types.ts";
+import type { JobInfo, JobPage, JobState, ListOptions } from "../api/job-types.ts";
+import type { SearchOptions, SearchPage } from "../api/search-types.ts";
+import { readFailures } from "../store/failure-log.ts";
+import { listGroup } from "../store/list-group.ts";
+import type { QueueStore } from "../store/queue-store.ts";
 import {
   listJobs,
   loadPage,
   type ReadJob,
   type ReadPage,
   readWholeJobs,
-} from "../store/read-jobs.js";
-import { summarize } from "../store/read-queues.js";
-import { Explainer } from "./explainer.js";
-import { overdueScheduleReason } from "./overdue-schedule-reason.js";
-import { startedAttempts } from "./queue-inspector.js";
-import { readCapacity } from "./read-capacity.js";
-import { readLongestRunning } from "./read-longest-running.js";
-import { readRunningSteps } from "./read-running-steps.js";
-import { readStepLog } from "./read-step-log.js";
-import { selectJobs } from "./scan/scan-records.js";
-import { searchJobs } from "./scan/search-jobs.js";
-import { sourceOf } from "./source-of.js";
+} from "../store/read-jobs.ts";
+import { summarize } from "../store/read-queues.ts";
+import { Explainer } from "./explainer.ts";
+import { overdueScheduleReason } from "./overdue-schedule-reason.ts";
+import { startedAttempts } from "./queue-inspector.ts";
+import { readCapacity } from "./read-capacity.ts";
+import { readLongestRunning } from "./read-longest-running.ts";
+import { readRunningSteps } from "./read-running-steps.ts";
+import { readStepLog } from "./read-step-log.ts";
+import { selectJobs } from "./scan/scan-records.ts";
+import { searchJobs } from "./scan/search-jobs.ts";
+import { sourceOf } from "./source-of.ts";
 
 /** A reason may take a few reads, and a page may have 1,000 jobs. */
 const explainedAtOnce = 25;

@@ -1,9 +1,9 @@
-import type { JobReason } from "../api/job-types.js";
-import { numberAt, sortable } from "../core/sortable.js";
-import { type Entry, parse, textOf } from "../store/job-record.js";
-import { knowsDeadlines } from "../store/older-workers.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { type Capacity, capacityReason, timeText } from "./reasons.js";
+import type { JobReason } from "../api/job-types.ts";
+import { numberAt, sortable } from "../core/sortable.ts";
+import { type Entry, parse, textOf } from "../store/job-record.ts";
+import { knowsDeadlines } from "../store/older-workers.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { type Capacity, capacityReason, timeText } from "./reasons.ts";
 
 /**
  * Explains the stored schedules that are due while no worker can add their jobs, or resolves to

@@ -3,10 +3,10 @@ import type {
   FailuresOptions,
   RetryAllOptions,
   RunAllNowOptions,
-} from "../api/failure-types.js";
-import type { JobDetails, QueueMinute, QueueStatus } from "../api/inspection-types.js";
-import type { JobInfo, JobState, ListOptions } from "../api/job-types.js";
-import type { SearchOptions, SearchPage } from "../api/search-types.js";
+} from "../api/failure-types.ts";
+import type { JobDetails, QueueMinute, QueueStatus } from "../api/inspection-types.ts";
+import type { JobInfo, JobState, ListOptions } from "../api/job-types.ts";
+import type { SearchOptions, SearchPage } from "../api/search-types.ts";
 
 /** The states of a job in either kind of queue. Only BullMQ has `waiting-children`. */
 export type InspectedState = JobState | "waiting-children";

@@ -1,9 +1,9 @@
-import { textOf } from "../store/job-record.js";
-import { knowsDeadlines } from "../store/older-workers.js";
-import { parseConfig, type QueueConfig } from "../store/queue-config.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { readWorkers } from "./read-workers.js";
-import type { Capacity } from "./reasons.js";
+import { textOf } from "../store/job-record.ts";
+import { knowsDeadlines } from "../store/older-workers.ts";
+import { parseConfig, type QueueConfig } from "../store/queue-config.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { readWorkers } from "./read-workers.ts";
+import type { Capacity } from "./reasons.ts";
 
 /** A queue's settings, and what they and its workers allow at the moment. */
 export interface QueueCapacity extends Capacity {

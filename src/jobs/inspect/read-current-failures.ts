@@ -1,11 +1,11 @@
-import type { CallOptions } from "@d-engine/client";
-import { describeError } from "../api/job-errors.js";
-import { isBackingOff, stepBackoffs } from "../store/backoff.js";
-import type { QueueReader } from "../store/draft.js";
-import { readFailures } from "../store/failure-log.js";
-import { type JobRecord, parse, type StoredJob } from "../store/job-record.js";
-import type { StepEntry } from "../store/journal-entry.js";
-import { type Failure, failingSince } from "./scan/failure-kind.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { describeError } from "../api/job-errors.ts";
+import { isBackingOff, stepBackoffs } from "../store/backoff.ts";
+import type { QueueReader } from "../store/draft.ts";
+import { readFailures } from "../store/failure-log.ts";
+import { type JobRecord, parse, type StoredJob } from "../store/job-record.ts";
+import type { StepEntry } from "../store/journal-entry.ts";
+import { type Failure, failingSince } from "./scan/failure-kind.ts";
 
 /** An entry has up to about 30 KB, and a job may have thousands. */
 const entriesPerRead = 200;

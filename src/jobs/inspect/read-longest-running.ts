@@ -1,7 +1,7 @@
-import type { QueueStatus } from "../api/inspection-types.js";
-import { type ActiveEntry, parse, textOf } from "../store/job-record.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { readRunningSteps } from "./read-running-steps.js";
+import type { QueueStatus } from "../api/inspection-types.ts";
+import { type ActiveEntry, parse, textOf } from "../store/job-record.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { readRunningSteps } from "./read-running-steps.ts";
 
 /** Finds the oldest claim. The store sorts the claims, of which there is at most one per slot. */
 export async function readLongestRunning(

@@ -1,8 +1,8 @@
-import type { CallOptions } from "@d-engine/client";
-import type { JobInfo } from "../api/job-types.js";
-import { parse } from "../store/job-record.js";
-import type { RunningSteps } from "../store/journal-entry.js";
-import type { QueueStore } from "../store/queue-store.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { JobInfo } from "../api/job-types.ts";
+import { parse } from "../store/job-record.ts";
+import type { RunningSteps } from "../store/journal-entry.ts";
+import type { QueueStore } from "../store/queue-store.ts";
 
 /** Resolves to `undefined` unless the job is active, and one of its steps has been running for long. */
 export async function readRunningSteps(

@@ -1,21 +1,21 @@
-import type { ChildInfo, JobDetails, StepInfo } from "../api/inspection-types.js";
-import { describeError } from "../api/job-errors.js";
-import { readFailures } from "../store/failure-log.js";
-import { type JobRecord, NEVER, type StoredJob } from "../store/job-record.js";
+import type { ChildInfo, JobDetails, StepInfo } from "../api/inspection-types.ts";
+import { describeError } from "../api/job-errors.ts";
+import { readFailures } from "../store/failure-log.ts";
+import { type JobRecord, NEVER, type StoredJob } from "../store/job-record.ts";
 import {
   type CallFields,
   parseEntryKey,
   type StepEntry,
   type StoredStep,
-} from "../store/journal-entry.js";
-import type { QueueStore } from "../store/queue-store.js";
+} from "../store/journal-entry.ts";
+import type { QueueStore } from "../store/queue-store.ts";
 import {
   type Children,
   type LoadedJournal,
   readJournal,
   undosInOrder,
-} from "../store/read-journal.js";
-import { isUndoing, undoName } from "../store/undoing.js";
+} from "../store/read-journal.ts";
+import { isUndoing, undoName } from "../store/undoing.ts";
 
 /** All that is stored about one call. */
 type LoggedStep = CallFields &

@@ -1,8 +1,8 @@
-import type { EngineClient } from "@d-engine/client";
-import { processOf } from "@d-engine/coordination/internal";
-import type { QueueStatus } from "../api/inspection-types.js";
-import { WORKERS, type WorkerCard } from "../core/presence.js";
-import { parse, textOf } from "../store/job-record.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { processOf } from "../../coordination/ownership/process-label.ts";
+import type { QueueStatus } from "../api/inspection-types.ts";
+import { WORKERS, type WorkerCard } from "../core/presence.ts";
+import { parse, textOf } from "../store/job-record.ts";
 
 const workersMax = 100;
 

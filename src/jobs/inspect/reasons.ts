@@ -1,6 +1,6 @@
 /* The sentences that say why a job is not running. Both kinds of queue use them. */
-import type { QueueStatus } from "../api/inspection-types.js";
-import type { JobError, JobReason, JobUndo } from "../api/job-types.js";
+import type { QueueStatus } from "../api/inspection-types.ts";
+import type { JobError, JobReason, JobUndo } from "../api/job-types.ts";
 
 /** The facts that decide whether a queue can start a job. */
 export interface Capacity extends Pick<QueueStatus, "isPaused" | "workerCount" | "workers"> {

@@ -1,14 +1,14 @@
 /* The bulk calls that can be limited to the jobs that back off, or to one group of failures. */
-import type { RetryAllOptions, RunAllNowOptions } from "../api/failure-types.js";
-import { isMarkedBackoff } from "../core/delay-mark.js";
-import { isBackingOff, stepBackoffs } from "../store/backoff.js";
-import type { Bulk, Repair } from "../store/bulk.js";
-import type { StoredJob } from "../store/job-record.js";
-import type { QueueChange } from "../store/queue-change.js";
-import { retryJob } from "../store/repairs.js";
-import { runNow } from "../store/waits.js";
-import { readCurrentFailures } from "./read-current-failures.js";
-import { kindOf } from "./scan/failure-kind.js";
+import type { RetryAllOptions, RunAllNowOptions } from "../api/failure-types.ts";
+import { isMarkedBackoff } from "../core/delay-mark.ts";
+import { isBackingOff, stepBackoffs } from "../store/backoff.ts";
+import type { Bulk, Repair } from "../store/bulk.ts";
+import type { StoredJob } from "../store/job-record.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import { retryJob } from "../store/repairs.ts";
+import { runNow } from "../store/waits.ts";
+import { readCurrentFailures } from "./read-current-failures.ts";
+import { kindOf } from "./scan/failure-kind.ts";
 
 export function retryAll(bulk: Bulk, { failure }: RetryAllOptions): Promise<void> {
   const retry = retryJob({ skipsRefused: true });

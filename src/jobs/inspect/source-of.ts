@@ -1,13 +1,13 @@
-import type { CallOptions } from "@d-engine/client";
-import type { JobState } from "../api/job-types.js";
-import { sortable } from "../core/sortable.js";
-import { isBackingOff } from "../store/backoff.js";
-import { type Entry, NEVER, parse } from "../store/job-record.js";
-import { twinOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { readEntries, readHeads, stateOf } from "../store/read-jobs.js";
-import { readCurrentFailures } from "./read-current-failures.js";
-import type { JobSource } from "./scan/job-source.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { JobState } from "../api/job-types.ts";
+import { sortable } from "../core/sortable.ts";
+import { isBackingOff } from "../store/backoff.ts";
+import { type Entry, NEVER, parse } from "../store/job-record.ts";
+import { twinOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { readEntries, readHeads, stateOf } from "../store/read-jobs.ts";
+import { readCurrentFailures } from "./read-current-failures.ts";
+import type { JobSource } from "./scan/job-source.ts";
 
 /** Lets the scans read one of d-engine's own queues. */
 export function sourceOf(store: QueueStore, bounds?: CallOptions): JobSource<JobState> {

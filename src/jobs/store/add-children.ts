@@ -1,14 +1,14 @@
-import { sortable } from "../core/sortable.js";
-import { deadlineAfterRetry } from "./deadlines.js";
-import type { ChildResult, OpenChild } from "./family.js";
-import type { JobChanges } from "./job-changes.js";
-import { changed, EXTENDED, type JobRecord, type StoredJob } from "./job-record.js";
-import { RESULT_BYTES_MAX, type StoredStep } from "./journal-entry.js";
-import type { PreparedJob } from "./prepare-job.js";
-import type { QueueChange } from "./queue-change.js";
-import { type Family, retainJournal } from "./retained-journals.js";
-import { planRewind } from "./rewind.js";
-import { isUndoing, resumedUndoing } from "./undoing.js";
+import { sortable } from "../core/sortable.ts";
+import { deadlineAfterRetry } from "./deadlines.ts";
+import type { ChildResult, OpenChild } from "./family.ts";
+import type { JobChanges } from "./job-changes.ts";
+import { changed, EXTENDED, type JobRecord, type StoredJob } from "./job-record.ts";
+import { RESULT_BYTES_MAX, type StoredStep } from "./journal-entry.ts";
+import type { PreparedJob } from "./prepare-job.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { type Family, retainJournal } from "./retained-journals.ts";
+import { planRewind } from "./rewind.ts";
+import { isUndoing, resumedUndoing } from "./undoing.ts";
 
 /** Some of the `count` children of a step. */
 export interface NewChildren {

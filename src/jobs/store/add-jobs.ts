@@ -1,15 +1,15 @@
-import type { Transaction } from "@d-engine/coordination";
-import { hasReplica, readReplica } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import type { AddResult } from "../api/job-types.js";
-import { newOrder } from "../core/sortable.js";
-import { checkDeadlineSupport } from "./deadlines.js";
-import { addDeduped, countNewDeduped } from "./dedupe.js";
-import type { QueueReader } from "./draft.js";
-import { changed, type JobRecord, parseRecord } from "./job-record.js";
-import type { PreparedJob } from "./prepare-job.js";
-import type { QueueChange } from "./queue-change.js";
-import { parseConfig } from "./queue-config.js";
+import { EngineError } from "../../base/errors.ts";
+import { hasReplica, readReplica } from "../../coordination/internal/local-reads.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import type { AddResult } from "../api/job-types.ts";
+import { newOrder } from "../core/sortable.ts";
+import { checkDeadlineSupport } from "./deadlines.ts";
+import { addDeduped, countNewDeduped } from "./dedupe.ts";
+import type { QueueReader } from "./draft.ts";
+import { changed, type JobRecord, parseRecord } from "./job-record.ts";
+import type { PreparedJob } from "./prepare-job.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { parseConfig } from "./queue-config.ts";
 
 /** The number of unfinished jobs, which each change reads once. */
 const backlogs = new WeakMap<QueueChange, Promise<number>>();

@@ -3,7 +3,7 @@
  * so progress gives its failed attempts back. The limit rises instead of the count falling, because handlers
  * and operators rely on every attempt having a number of its own.
  */
-import type { JobRecord } from "./job-record.js";
+import type { JobRecord } from "./job-record.ts";
 
 /** Returns the number of attempts that have failed since the job last made progress. */
 export function failuresInARow({ attempts, attemptsEarned = 0, undo }: JobRecord): number {

@@ -1,5 +1,5 @@
-import { isMarkedBackoff } from "../core/delay-mark.js";
-import type { JobRecord, StoredWait } from "./job-record.js";
+import { isMarkedBackoff } from "../core/delay-mark.ts";
+import type { JobRecord, StoredWait } from "./job-record.ts";
 
 /** Whether a job is delayed because an attempt of the job, or of one of its steps, has failed. */
 export function isBackingOff(record: JobRecord): boolean {

@@ -1,10 +1,10 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { JobState } from "../api/job-types.js";
-import { type Entry, parse, type StoredJob } from "./job-record.js";
-import { cancelOrphans } from "./orphans.js";
-import type { QueueChange } from "./queue-change.js";
-import type { QueueStore } from "./queue-store.js";
-import { type IndexEntry, readIndex } from "./read-index.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { JobState } from "../api/job-types.ts";
+import { type Entry, parse, type StoredJob } from "./job-record.ts";
+import { cancelOrphans } from "./orphans.ts";
+import type { QueueChange } from "./queue-change.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { type IndexEntry, readIndex } from "./read-index.ts";
 
 /** Changes one job, and returns whether there was anything to do. */
 export type Repair = (change: QueueChange, job: StoredJob) => Promise<boolean> | boolean;

@@ -1,5 +1,5 @@
-import { InvariantViolation } from "@d-engine/core";
-import { EXTENDED, type JobRecord } from "./job-record.js";
+import { InvariantViolation } from "../../base/invariant.ts";
+import { EXTENDED, type JobRecord } from "./job-record.ts";
 
 const indexes = {
   waiting: /^open\/(?:ready(?:-v2)?|standby)\//,

@@ -1,15 +1,18 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
+import type { Exchange } from "../../client/api/kv/exchange.ts";
 import {
-  type Exchange,
-  type ExchangeChange,
-  type ExchangeCondition,
-  type ExchangeWrite,
+  type TxnCondition,
   type TxnParts,
+  type TxnStep,
   txnParts,
-} from "@d-engine/client/internal";
-import { unchanged } from "../core/exchanges.js";
-import type { Membership } from "../core/presence.js";
-import { type Span, spanOf } from "./queue-keys.js";
+} from "../../client/api/kv/txn-steps.ts";
+import type {
+  ExchangeChange,
+  ExchangeCondition,
+  ExchangeWrite,
+} from "../../wire/codec/exchange.ts";
+import { unchanged } from "../core/exchanges.ts";
+import type { Membership } from "../core/presence.ts";
+import { type Span, spanOf } from "./queue-keys.ts";
 
 type Change = ExchangeChange<string> & { readonly writes: ExchangeWrite<string>[] };
 

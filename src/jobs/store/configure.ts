@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { putDue } from "./due-keys.js";
-import { textOf } from "./job-record.js";
-import { knowsDeadlines } from "./older-workers.js";
-import type { QueueChange } from "./queue-change.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { putDue } from "./due-keys.ts";
+import { textOf } from "./job-record.ts";
+import { knowsDeadlines } from "./older-workers.ts";
+import type { QueueChange } from "./queue-change.ts";
 import {
   type ConfigChange,
   changedConfig,
@@ -11,9 +11,9 @@ import {
   type QueueConfig,
   type StoredConfig,
   storedConfig,
-} from "./queue-config.js";
-import { spanOf } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
+} from "./queue-config.ts";
+import { spanOf } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
 
 /** The most groups that one transaction checks after a change of their limits. */
 const groupsMax = 100;

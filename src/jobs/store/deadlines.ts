@@ -2,11 +2,11 @@
  * A job with a deadline has an entry under `due/deadline/` until it finishes (rule: deadline-holder). An
  * older release finishes a job without deleting that entry, which is then dropped at its time.
  */
-import { EngineError } from "@d-engine/core";
-import { dueKey, putDue } from "./due-keys.js";
-import type { JobRecord } from "./job-record.js";
-import { knowsDeadlines } from "./older-workers.js";
-import type { QueueChange } from "./queue-change.js";
+import { EngineError } from "../../base/errors.ts";
+import { dueKey, putDue } from "./due-keys.ts";
+import type { JobRecord } from "./job-record.ts";
+import { knowsDeadlines } from "./older-workers.ts";
+import type { QueueChange } from "./queue-change.ts";
 
 /** Makes a worker check the job at `time`. */
 export function watchDeadline(

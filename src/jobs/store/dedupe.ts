@@ -3,13 +3,13 @@
  * then, and is delayed until the first has ended. New data goes to the last one that can still take it.
  */
 
-import type { AddResult } from "../api/job-types.js";
-import { freshAttempts } from "./attempts.js";
-import { forgetDeadline, watchDeadline } from "./deadlines.js";
-import { markOrphans } from "./family.js";
-import { changed, type JobRecord, NEVER, type StoredJob } from "./job-record.js";
-import type { PreparedJob } from "./prepare-job.js";
-import type { Departure, QueueChange } from "./queue-change.js";
+import type { AddResult } from "../api/job-types.ts";
+import { freshAttempts } from "./attempts.ts";
+import { forgetDeadline, watchDeadline } from "./deadlines.ts";
+import { markOrphans } from "./family.ts";
+import { changed, type JobRecord, NEVER, type StoredJob } from "./job-record.ts";
+import type { PreparedJob } from "./prepare-job.ts";
+import type { Departure, QueueChange } from "./queue-change.ts";
 
 /** Reads the jobs of a key, in order. */
 async function jobsOf(change: QueueChange, key: string): Promise<StoredJob[]> {

@@ -1,15 +1,10 @@
-import type {
-  EngineClient,
-  KeyRange,
-  KeySelection,
-  RangeOptions,
-  TxnCondition,
-  TxnStep,
-} from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
-import type { QueueConfig } from "./queue-config.js";
-import { type QueueKeys, spanOf } from "./queue-keys.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { KeyRange, RangeOptions } from "../../client/api/kv/range.ts";
+import { type TxnCondition, type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import type { QueueConfig } from "./queue-config.ts";
+import { type QueueKeys, spanOf } from "./queue-keys.ts";
 
 /** What a change needs from its `QueueStore`. */
 export interface QueueReader {

@@ -3,10 +3,10 @@
  * `due/`, sorted by time like `open/delayed/`, and a key under `live/` that announces new entries.
  * Older workers ignore both.
  */
-import { sortable } from "../core/sortable.js";
-import type { Draft } from "./draft.js";
-import type { Entry } from "./job-record.js";
-import type { QueueKeys } from "./queue-keys.js";
+import { sortable } from "../core/sortable.ts";
+import type { Draft } from "./draft.ts";
+import type { Entry } from "./job-record.ts";
+import type { QueueKeys } from "./queue-keys.ts";
 
 /** The value of each kind of entry. */
 export interface DueValues {

@@ -1,13 +1,18 @@
-import type { EngineClient, TxnCondition, TxnStep } from "@d-engine/client";
-import { type TxnParts, txnParts } from "@d-engine/client/internal";
-import { type EngineError, isEngineError } from "@d-engine/core";
-import { usingReserve } from "../core/reserve.js";
-import type { QueueReader } from "./draft.js";
-import { type Entry, type JobRecord, parse, textOf } from "./job-record.js";
-import { QueueKeys, queuesRoot, spanOf } from "./queue-keys.js";
-import { queueNames } from "./queue-names.js";
-import { type IndexEntry, readIndex, wholeIndex } from "./read-index.js";
-import { removalOf } from "./retained-journals.js";
+import { type EngineError, isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import {
+  type TxnCondition,
+  type TxnParts,
+  type TxnStep,
+  txnParts,
+} from "../../client/api/kv/txn-steps.ts";
+import { usingReserve } from "../core/reserve.ts";
+import type { QueueReader } from "./draft.ts";
+import { type Entry, type JobRecord, parse, textOf } from "./job-record.ts";
+import { QueueKeys, queuesRoot, spanOf } from "./queue-keys.ts";
+import { queueNames } from "./queue-names.ts";
+import { type IndexEntry, readIndex, wholeIndex } from "./read-index.ts";
+import { removalOf } from "./retained-journals.ts";
 
 /** The memory that the store counts for a key, besides its name and value. */
 const keyOverheadBytes = 208;

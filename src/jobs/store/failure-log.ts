@@ -2,10 +2,10 @@
  * The failed attempts of a job, in its record. Keys of their own would outlive the job whenever a worker
  * of 0.3.0 or an exchange removes it. `error` stays the latest error, as 0.3.0 expects.
  */
-import type { AttemptInfo } from "../api/inspection-types.js";
-import { truncated } from "../api/job-errors.js";
-import type { JobError } from "../api/job-types.js";
-import type { EarlierFailure, JobRecord } from "./job-record.js";
+import type { AttemptInfo } from "../api/inspection-types.ts";
+import { truncated } from "../api/job-errors.ts";
+import type { JobError } from "../api/job-types.ts";
+import type { EarlierFailure, JobRecord } from "./job-record.ts";
 
 /** A record is rewritten at each attempt, so it keeps few earlier failures, and the start of each. */
 const earlierMax = { failures: 9, chars: 4_500, messageBytes: 300, stackBytes: 900 };

@@ -12,11 +12,11 @@
  * if they have begun, but their journals and their keys under `child/` stay until the parent is gone.
  */
 
-import type { JobError } from "../api/job-types.js";
-import { sortable } from "../core/sortable.js";
-import { type StoredJob, textOf } from "./job-record.js";
-import type { Departure, QueueChange } from "./queue-change.js";
-import { type Family, isRetained, retainJournal } from "./retained-journals.js";
+import type { JobError } from "../api/job-types.ts";
+import { sortable } from "../core/sortable.ts";
+import { type StoredJob, textOf } from "./job-record.ts";
+import type { Departure, QueueChange } from "./queue-change.ts";
+import { type Family, isRetained, retainJournal } from "./retained-journals.ts";
 
 /** The value of a key under `child/`. */
 export interface OpenChild {

@@ -1,7 +1,7 @@
-import type { JobInfo } from "../api/job-types.js";
-import { watchJob } from "./job-watch.js";
-import type { QueueStore } from "./queue-store.js";
-import { infoOf, noSuchJob, readJobs } from "./read-jobs.js";
+import type { JobInfo } from "../api/job-types.ts";
+import { watchJob } from "./job-watch.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { infoOf, noSuchJob, readJobs } from "./read-jobs.ts";
 
 /** Yields a job now and after each change, until it has finished. */
 export function followJob(

@@ -1,9 +1,9 @@
-import type { TxnCondition } from "@d-engine/client";
-import { newOrder } from "../core/sortable.js";
-import { type Basis, Draft, type QueueReader } from "./draft.js";
-import { putDue } from "./due-keys.js";
-import { readRateUse } from "./group-rate.js";
-import { type NextEntry, parse, textOf, type WaitingEntry } from "./job-record.js";
+import type { TxnCondition } from "../../client/api/kv/txn-steps.ts";
+import { newOrder } from "../core/sortable.ts";
+import { type Basis, Draft, type QueueReader } from "./draft.ts";
+import { putDue } from "./due-keys.ts";
+import { readRateUse } from "./group-rate.ts";
+import { type NextEntry, parse, textOf, type WaitingEntry } from "./job-record.ts";
 
 interface Standby {
   readonly key: string;

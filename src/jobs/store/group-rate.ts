@@ -1,7 +1,7 @@
-import type { CallOptions } from "@d-engine/client";
-import type { QueueReader } from "./draft.js";
-import { textOf } from "./job-record.js";
-import type { Rate } from "./queue-config.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { QueueReader } from "./draft.ts";
+import { textOf } from "./job-record.ts";
+import type { Rate } from "./queue-config.ts";
 
 export interface RateUse {
   /** Set if the rate is used up: when to check again. */

@@ -1,7 +1,7 @@
-import type { HistorySource } from "../history/stored-history.js";
-import { parse, type WaitingEntry } from "./job-record.js";
-import type { QueueStore } from "./queue-store.js";
-import { wholeIndex } from "./read-index.js";
+import type { HistorySource } from "../history/stored-history.ts";
+import { parse, type WaitingEntry } from "./job-record.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { wholeIndex } from "./read-index.ts";
 
 /** Describes a queue to the code that records and reads its history. */
 export function historySourceOf({ client, keys }: QueueStore): HistorySource {

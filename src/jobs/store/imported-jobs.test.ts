@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { sortable } from "../core/sortable.js";
-import { BEFORE_ALL, ImportedJobs } from "./imported-jobs.js";
-import { parse } from "./job-record.js";
-import { cursorOf, RESTART, VALUE } from "./stored-output.js";
+import { sortable } from "../core/sortable.ts";
+import { BEFORE_ALL, ImportedJobs } from "./imported-jobs.ts";
+import { parse } from "./job-record.ts";
+import { cursorOf, RESTART, VALUE } from "./stored-output.ts";
 
 function converter() {
   const jobs = new ImportedJobs();

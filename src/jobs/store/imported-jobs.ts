@@ -4,18 +4,18 @@
  * before old. An import therefore moves both to revision 0, which no store issues, and likewise the
  * permits of rate limits, whose first one says when the next job may start.
  */
-import { numberAt, sortable } from "../core/sortable.js";
-import { type DueKind, type DueValues, dueKey } from "./due-keys.js";
-import { type ActiveEntry, type JobRecord, type NextEntry, parse } from "./job-record.js";
-import { RELATIVE_KEYS } from "./queue-keys.js";
-import type { ScheduleRecord } from "./schedules.js";
+import { numberAt, sortable } from "../core/sortable.ts";
+import { type DueKind, type DueValues, dueKey } from "./due-keys.ts";
+import { type ActiveEntry, type JobRecord, type NextEntry, parse } from "./job-record.ts";
+import { RELATIVE_KEYS } from "./queue-keys.ts";
+import type { ScheduleRecord } from "./schedules.ts";
 import {
   cursorOf,
   type OutputChunk,
   type OutputSource,
   RESTART,
   type StoredEvent,
-} from "./stored-output.js";
+} from "./stored-output.ts";
 
 /** An order that gets this prefix sorts before all that a store issues. */
 export const BEFORE_ALL = "a0";

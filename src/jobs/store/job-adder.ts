@@ -1,13 +1,14 @@
-import { exchange } from "@d-engine/client/internal";
-import { hasReplica, internalsOf, runningOn } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { AddResult } from "../api/job-types.js";
-import { addJobs, checkRoom, seemFree } from "./add-jobs.js";
-import type { Basis } from "./draft.js";
-import { type AddCall, OrderedAdds } from "./ordered-adds.js";
-import { PlainAdds } from "./plain-adds.js";
-import type { PreparedJob } from "./prepare-job.js";
-import type { QueueStore } from "./queue-store.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { exchange } from "../../client/api/kv/exchange.ts";
+import { hasReplica } from "../../coordination/internal/local-reads.ts";
+import { internalsOf, runningOn } from "../../coordination/recipe-ports.ts";
+import type { AddResult } from "../api/job-types.ts";
+import { addJobs, checkRoom, seemFree } from "./add-jobs.ts";
+import type { Basis } from "./draft.ts";
+import { type AddCall, OrderedAdds } from "./ordered-adds.ts";
+import { PlainAdds } from "./plain-adds.ts";
+import type { PreparedJob } from "./prepare-job.ts";
+import type { QueueStore } from "./queue-store.ts";
 
 /** Limits on one transaction. A larger `addMany` is split. */
 const batchJobsMax = 1_000;

@@ -1,12 +1,17 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { type TxnParts, txnParts } from "@d-engine/client/internal";
-import type { CommitPart, Footprint } from "@d-engine/coordination/internal";
-import type { EngineError } from "@d-engine/core";
-import { releaseDeduped } from "./dedupe.js";
-import type { QueueReader } from "./draft.js";
-import { evictionFor } from "./eviction.js";
-import { discardUnlessRetained, orphanChildren, reportToParent } from "./family.js";
-import { type Departure, QueueChange } from "./queue-change.js";
+import type { EngineError } from "../../base/errors.ts";
+import {
+  type TxnCondition,
+  type TxnParts,
+  type TxnStep,
+  txnParts,
+} from "../../client/api/kv/txn-steps.ts";
+import type { CommitPart } from "../../coordination/transact/attempt.ts";
+import type { Footprint } from "../../coordination/transact/shared-commits.ts";
+import { releaseDeduped } from "./dedupe.ts";
+import type { QueueReader } from "./draft.ts";
+import { evictionFor } from "./eviction.ts";
+import { discardUnlessRetained, orphanChildren, reportToParent } from "./family.ts";
+import { type Departure, QueueChange } from "./queue-change.ts";
 
 /** All that one transaction does to jobs. The end of a job may change others, in any queue. */
 export class JobChanges implements CommitPart {

@@ -1,7 +1,8 @@
-import { type BackoffPolicy, EngineError } from "@d-engine/core";
-import { TIME_MAX } from "../api/argument-checks.js";
-import type { JobError, JobState, JobWait } from "../api/job-types.js";
-import type { TraceCarrier } from "../api/trace-context.js";
+import { EngineError } from "../../base/errors.ts";
+import type { BackoffPolicy } from "../../base/timing/backoff.ts";
+import { TIME_MAX } from "../api/argument-checks.ts";
+import type { JobError, JobState, JobWait } from "../api/job-types.ts";
+import type { TraceCarrier } from "../api/trace-context.ts";
 
 /** The version of a job that 0.3.0 can handle, and that of a job which uses a later feature. */
 export const PLAIN = 1;

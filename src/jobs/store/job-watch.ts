@@ -1,9 +1,12 @@
-import type { KeySelection, Watch, WatchEvent } from "@d-engine/client";
-import { scopeOf, WaitBounds } from "@d-engine/coordination/internal";
-import { abortable, EngineError, isEngineError } from "@d-engine/core";
-import { type JobRecord, parseRecord } from "./job-record.js";
-import { outlastOutage } from "./outlast-outage.js";
-import type { QueueStore } from "./queue-store.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { abortable } from "../../base/timing/sleep.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { Watch, WatchEvent } from "../../client/api/watch-types.ts";
+import { WaitBounds } from "../../coordination/internal/waiting.ts";
+import { scopeOf } from "../../coordination/recipe-ports.ts";
+import { type JobRecord, parseRecord } from "./job-record.ts";
+import { outlastOutage } from "./outlast-outage.ts";
+import type { QueueStore } from "./queue-store.ts";
 
 interface Watched {
   readonly id: string;

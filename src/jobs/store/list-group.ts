@@ -1,10 +1,10 @@
-import type { CallOptions } from "@d-engine/client";
-import type { JobState, ListOptions } from "../api/job-types.js";
-import { countWithin } from "./bulk.js";
-import { type Entry, parse, textOf } from "./job-record.js";
-import { spanOf } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
-import { readIndex } from "./read-index.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { JobState, ListOptions } from "../api/job-types.ts";
+import { countWithin } from "./bulk.ts";
+import { type Entry, parse, textOf } from "./job-record.ts";
+import { spanOf } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { readIndex } from "./read-index.ts";
 import {
   type JobHead,
   PAGE_BYTES_MAX,
@@ -13,7 +13,7 @@ import {
   readHeads,
   readWholeJobs,
   stateOf,
-} from "./read-jobs.js";
+} from "./read-jobs.ts";
 
 /** A job that may belong on the page. `position` is the cursor after it. */
 interface Candidate extends Entry {

@@ -7,16 +7,15 @@
  *
  * A message stays when it is received: the journal entry of the `receive` names its index.
  */
-import { EngineError } from "@d-engine/core";
-import { parse } from "./job-record.js";
-import type { WaitEntry } from "./journal-entry.js";
-import { finishedStep } from "./journal-entry.js";
-import { refuseOlderWorkers } from "./older-workers.js";
-import type { QueueChange } from "./queue-change.js";
-import { stepsMaxOf } from "./queue-config.js";
-import { spanOf } from "./queue-keys.js";
-import { forEach } from "./read-journal.js";
-import { isReachable, notifyJob } from "./waits.js";
+import { EngineError } from "../../base/errors.ts";
+import { parse } from "./job-record.ts";
+import { finishedStep, type WaitEntry } from "./journal-entry.ts";
+import { refuseOlderWorkers } from "./older-workers.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { stepsMaxOf } from "./queue-config.ts";
+import { spanOf } from "./queue-keys.ts";
+import { forEach } from "./read-journal.ts";
+import { isReachable, notifyJob } from "./waits.ts";
 
 const mailboxBytesMax = 16 * 1_048_576;
 

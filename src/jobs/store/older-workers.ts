@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
-import type { WorkerCard } from "../core/presence.js";
-import type { QueueReader } from "./draft.js";
-import { parse, type StoredJob } from "./job-record.js";
+import { EngineError } from "../../base/errors.ts";
+import type { WorkerCard } from "../core/presence.ts";
+import type { QueueReader } from "./draft.ts";
+import { parse, type StoredJob } from "./job-record.ts";
 
 /**
  * Whether the value of a worker's key is that of 0.4.0, which runs jobs with steps but ignores their

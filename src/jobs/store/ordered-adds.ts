@@ -1,16 +1,12 @@
-import type { EngineClient } from "@d-engine/client";
-import {
-  EXCHANGE_ENTRIES_MAX,
-  type Exchange,
-  exchange,
-  type ReservedWrite,
-  type WriteOrder,
-} from "@d-engine/client/internal";
-import { runningOn } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { AddResult } from "../api/job-types.js";
-import { PLAIN_BYTES_MAX, type PlainAdds } from "./plain-adds.js";
-import type { PreparedJob } from "./prepare-job.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { type Exchange, exchange } from "../../client/api/kv/exchange.ts";
+import type { ReservedWrite, WriteOrder } from "../../client/api/kv/kv-port.ts";
+import { runningOn } from "../../coordination/recipe-ports.ts";
+import { EXCHANGE_ENTRIES_MAX } from "../../wire/codec/exchange.ts";
+import type { AddResult } from "../api/job-types.ts";
+import { PLAIN_BYTES_MAX, type PlainAdds } from "./plain-adds.ts";
+import type { PreparedJob } from "./prepare-job.ts";
 
 export interface AddCall {
   readonly jobs: readonly PreparedJob[];

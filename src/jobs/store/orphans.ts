@@ -1,13 +1,12 @@
-import { isEngineError } from "@d-engine/core";
-import { markOrphans, type OpenChild, type Orphans } from "./family.js";
-import type { StoredJob } from "./job-record.js";
-import { parse, textOf } from "./job-record.js";
-import { hasOlderWorkers } from "./older-workers.js";
-import type { QueueChange } from "./queue-change.js";
-import { spanOf } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
-import { isUndoing } from "./undoing.js";
-import { cancelGracefully, isReachable } from "./waits.js";
+import { isEngineError } from "../../base/errors.ts";
+import { markOrphans, type OpenChild, type Orphans } from "./family.ts";
+import { parse, type StoredJob, textOf } from "./job-record.ts";
+import { hasOlderWorkers } from "./older-workers.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { spanOf } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { isUndoing } from "./undoing.ts";
+import { cancelGracefully, isReachable } from "./waits.ts";
 
 /** The most children that one transaction cancels. */
 const batchMax = 200;

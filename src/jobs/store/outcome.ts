@@ -1,8 +1,8 @@
-import type { JobError } from "../api/job-types.js";
-import { LEAN_CHARS_MAX } from "../core/reserve.js";
-import type { JobRecord, StoredWait } from "./job-record.js";
-import type { EntryWrite } from "./journal-entry.js";
-import { UNDO_ATTEMPTS } from "./undoing.js";
+import type { JobError } from "../api/job-types.ts";
+import { LEAN_CHARS_MAX } from "../core/reserve.ts";
+import type { JobRecord, StoredWait } from "./job-record.ts";
+import type { EntryWrite } from "./journal-entry.ts";
+import { UNDO_ATTEMPTS } from "./undoing.ts";
 
 /** A wait that a handler has reached, and that has not ended. */
 export interface OpenWait extends Pick<StoredWait, "name" | "why" | "isJoined"> {

@@ -1,5 +1,7 @@
-import { isPassing, retryBackoff } from "@d-engine/coordination/internal";
-import { type Clock, sleep } from "@d-engine/core";
+import type { Clock } from "../../base/ports/clock.ts";
+import { sleep } from "../../base/timing/sleep.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { retryBackoff } from "../../coordination/internal/retry-backoff.ts";
 
 /** A reader waits this long for a store that does not respond. */
 const outageMsMax = 60_000;

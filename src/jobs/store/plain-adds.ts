@@ -1,20 +1,17 @@
-import {
-  EXCHANGE_ENTRIES_MAX,
-  type Exchange,
-  type Exchanged,
-  txnParts,
-} from "@d-engine/client/internal";
-import type { AddResult } from "../api/job-types.js";
-import { ExchangeSupport } from "../core/exchanges.js";
-import { newOrder, STORE_REVISION, sortable } from "../core/sortable.js";
-import { commitAsExchange } from "./commit-as-exchange.js";
-import type { Basis } from "./draft.js";
-import { changed } from "./job-record.js";
-import { outlastOutage } from "./outlast-outage.js";
-import type { PreparedJob } from "./prepare-job.js";
-import { QueueChange } from "./queue-change.js";
-import { RELATIVE_KEYS } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
+import type { Exchange, Exchanged } from "../../client/api/kv/exchange.ts";
+import { txnParts } from "../../client/api/kv/txn-steps.ts";
+import { EXCHANGE_ENTRIES_MAX } from "../../wire/codec/exchange.ts";
+import type { AddResult } from "../api/job-types.ts";
+import { ExchangeSupport } from "../core/exchanges.ts";
+import { newOrder, STORE_REVISION, sortable } from "../core/sortable.ts";
+import { commitAsExchange } from "./commit-as-exchange.ts";
+import type { Basis } from "./draft.ts";
+import { changed } from "./job-record.ts";
+import { outlastOutage } from "./outlast-outage.ts";
+import type { PreparedJob } from "./prepare-job.ts";
+import { QueueChange } from "./queue-change.ts";
+import { RELATIVE_KEYS } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
 
 /** Larger batches gain little from saving the reads. */
 export const PLAIN_BYTES_MAX = 256 * 1024;

@@ -1,10 +1,10 @@
-import type { Check } from "@d-engine/coordination";
-import { checked, refuseLossy } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import { describeError } from "../api/job-errors.js";
-import type { JobDefaults, JobOptions } from "../api/job-types.js";
-import { currentTrace } from "../api/trace-context.js";
-import { type Dedupe, EXTENDED, type JobRecord, PLAIN } from "./job-record.js";
+import { EngineError } from "../../base/errors.ts";
+import { refuseLossy } from "../../coordination/internal/refuse-lossy.ts";
+import { type Check, checked } from "../../coordination/map/codec.ts";
+import { describeError } from "../api/job-errors.ts";
+import type { JobDefaults, JobOptions } from "../api/job-types.ts";
+import { currentTrace } from "../api/trace-context.ts";
+import { type Dedupe, EXTENDED, type JobRecord, PLAIN } from "./job-record.ts";
 
 /** A validated job that is not stored yet. */
 export interface PreparedJob {

@@ -1,18 +1,18 @@
-import type { KeyRecord } from "@d-engine/client";
-import type { Footprint } from "@d-engine/coordination/internal";
-import { assertNever, invariant } from "@d-engine/core";
-import type { JobError } from "../api/job-types.js";
-import { delayMark } from "../core/delay-mark.js";
-import { usingReserve } from "../core/reserve.js";
-import { newOrder, sortable } from "../core/sortable.js";
-import { failuresInARow, freshAttempts } from "./attempts.js";
-import { isBackingOff } from "./backoff.js";
-import { checkRecord } from "./check-record.js";
-import { deadlineAfterRetry, forgetDeadline, watchDeadline } from "./deadlines.js";
-import { type Basis, Draft, type QueueReader } from "./draft.js";
-import { withFailure } from "./failure-log.js";
-import { markOrphans } from "./family.js";
-import { GroupChange } from "./group-change.js";
+import { assertNever, invariant } from "../../base/invariant.ts";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import type { Footprint } from "../../coordination/transact/shared-commits.ts";
+import type { JobError } from "../api/job-types.ts";
+import { delayMark } from "../core/delay-mark.ts";
+import { usingReserve } from "../core/reserve.ts";
+import { newOrder, sortable } from "../core/sortable.ts";
+import { failuresInARow, freshAttempts } from "./attempts.ts";
+import { isBackingOff } from "./backoff.ts";
+import { checkRecord } from "./check-record.ts";
+import { deadlineAfterRetry, forgetDeadline, watchDeadline } from "./deadlines.ts";
+import { type Basis, Draft, type QueueReader } from "./draft.ts";
+import { withFailure } from "./failure-log.ts";
+import { markOrphans } from "./family.ts";
+import { GroupChange } from "./group-change.ts";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -31,7 +31,7 @@ import {
   type StoredJob,
   textOf,
   type WaitingEntry,
-} from "./job-record.js";
+} from "./job-record.ts";
 import {
   leanOutcome,
   type Outcome,
@@ -39,11 +39,11 @@ import {
   storedWait,
   usesAttempt,
   usesLastAttempt,
-} from "./outcome.js";
-import { parseConfig } from "./queue-config.js";
-import { indexFor } from "./queue-keys.js";
-import { retryDelayMs } from "./retry-delay.js";
-import { causeOfUndoing, FAILED_UNDO_OFFSET, isUndoing, withUndoFailure } from "./undoing.js";
+} from "./outcome.ts";
+import { parseConfig } from "./queue-config.ts";
+import { indexFor } from "./queue-keys.ts";
+import { retryDelayMs } from "./retry-delay.ts";
+import { causeOfUndoing, FAILED_UNDO_OFFSET, isUndoing, withUndoFailure } from "./undoing.ts";
 
 const bulkGroupsMin = 200;
 const notDelayed = { runAt: undefined, waits: undefined, pause: undefined, isThrottled: undefined };

@@ -1,5 +1,5 @@
-import type { QueueSettings, Retention } from "../api/job-types.js";
-import { NEVER, parse } from "./job-record.js";
+import type { QueueSettings, Retention } from "../api/job-types.ts";
+import { NEVER, parse } from "./job-record.ts";
 
 export interface Rate {
   readonly max: number;

@@ -1,10 +1,10 @@
-import type { Watch, WatchEvent } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { JobEvent, JobEvents } from "../api/job-types.js";
-import { parse, parseRecord, textOf } from "./job-record.js";
-import { spanOf } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
-import { resultOf } from "./read-jobs.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Watch, WatchEvent } from "../../client/api/watch-types.ts";
+import type { JobEvent, JobEvents } from "../api/job-types.ts";
+import { parse, parseRecord, textOf } from "./job-record.ts";
+import { spanOf } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { resultOf } from "./read-jobs.ts";
 
 /**
  * Derives a queue's events from the changes to its keys, so that jobs write nothing for them. One range

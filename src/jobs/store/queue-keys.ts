@@ -44,12 +44,12 @@
  *
  * Workers watch only `live/`. Counts come from the store's counting tree, so no key is a counter.
  */
-import { recipePrefix, recipesRoot } from "@d-engine/coordination/internal";
-import { PRIORITY_MAX } from "../api/argument-checks.js";
-import type { JobState } from "../api/job-types.js";
-import { LIVE, WORKERS } from "../core/presence.js";
-import { sortable } from "../core/sortable.js";
-import { EXTENDED } from "./job-record.js";
+import { recipePrefix, recipesRoot } from "../../coordination/recipe-keys.ts";
+import { PRIORITY_MAX } from "../api/argument-checks.ts";
+import type { JobState } from "../api/job-types.ts";
+import { LIVE, WORKERS } from "../core/presence.ts";
+import { sortable } from "../core/sortable.ts";
+import { EXTENDED } from "./job-record.ts";
 
 export const queuesRoot = `${recipesRoot}jobs/`;
 

@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
-import { textOf } from "./job-record.js";
-import { spanOf } from "./queue-keys.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { textOf } from "./job-record.ts";
+import { spanOf } from "./queue-keys.ts";
 
 /** Lists the first `limit` queues under `root` in key order, with one read for each. */
 export async function queueNames(

@@ -1,18 +1,20 @@
-import type { EngineClient, KeyRange, KeySelection, RangeOptions } from "@d-engine/client";
-import { AbstractKvClient, isFull, type LazySession } from "@d-engine/client/internal";
-import type { Transaction } from "@d-engine/coordination";
-import {
-  type Attempt,
-  type Carrier,
-  dateMsOf,
-  transactWith,
-} from "@d-engine/coordination/internal";
-import type { Clock } from "@d-engine/core";
-import { sessionOf } from "../core/queue-session.js";
-import { JobChanges } from "./job-changes.js";
-import { type Entry, parse } from "./job-record.js";
-import type { QueueChange } from "./queue-change.js";
-import { QueueKeys } from "./queue-keys.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import type { KeyRange, RangeOptions } from "../../client/api/kv/range.ts";
+import { isFull } from "../../client/api/retry.ts";
+import type { LazySession } from "../../client/api/sessions/lazy-session.ts";
+import { dateMsOf } from "../../coordination/recipe-ports.ts";
+import type { Attempt } from "../../coordination/transact/attempt.ts";
+import type { Carrier } from "../../coordination/transact/shared-commits.ts";
+import { transactWith } from "../../coordination/transact/transact.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import { sessionOf } from "../core/queue-session.ts";
+import { JobChanges } from "./job-changes.ts";
+import { type Entry, parse } from "./job-record.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { QueueKeys } from "./queue-keys.ts";
 
 /** One queue in the store of a client. */
 export class QueueStore {

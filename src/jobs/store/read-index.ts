@@ -1,8 +1,9 @@
-import type { CallOptions, KeyRange } from "@d-engine/client";
-import type { JobState } from "../api/job-types.js";
-import type { QueueReader } from "./draft.js";
-import { textOf } from "./job-record.js";
-import { type QueueKeys, type Span, spanOf, twinOf } from "./queue-keys.js";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import type { KeyRange } from "../../client/api/kv/range.ts";
+import type { JobState } from "../api/job-types.ts";
+import type { QueueReader } from "./draft.ts";
+import { textOf } from "./job-record.ts";
+import { type QueueKeys, type Span, spanOf, twinOf } from "./queue-keys.ts";
 
 export interface IndexEntry {
   readonly key: string;

@@ -1,9 +1,11 @@
-import type { CallOptions } from "@d-engine/client";
-import { processOf, scopeOf, WaitBounds } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { JobFailedError } from "../api/job-errors.js";
-import type { JobCounts, JobInfo, JobState, ListOptions } from "../api/job-types.js";
-import type { Matches, SourceEntry } from "../inspect/scan/job-source.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { WaitBounds } from "../../coordination/internal/waiting.ts";
+import { processOf } from "../../coordination/ownership/process-label.ts";
+import { scopeOf } from "../../coordination/recipe-ports.ts";
+import { JobFailedError } from "../api/job-errors.ts";
+import type { JobCounts, JobInfo, JobState, ListOptions } from "../api/job-types.ts";
+import type { Matches, SourceEntry } from "../inspect/scan/job-source.ts";
 import {
   type ActiveEntry,
   type Entry,
@@ -13,12 +15,12 @@ import {
   NEVER,
   parse,
   parseRecord,
-} from "./job-record.js";
-import { outlastOutage } from "./outlast-outage.js";
-import type { QueueKeys, Span } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
-import { readIndex, wholeIndex } from "./read-index.js";
-import { isUndoing } from "./undoing.js";
+} from "./job-record.ts";
+import { outlastOutage } from "./outlast-outage.ts";
+import type { QueueKeys, Span } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { readIndex, wholeIndex } from "./read-index.ts";
+import { isUndoing } from "./undoing.ts";
 
 const states = ["waiting", "delayed", "active", "completed", "failed"] as const;
 /** A page ends after this much data. */

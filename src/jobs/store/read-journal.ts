@@ -1,16 +1,16 @@
-import type { KeyRecord } from "@d-engine/client";
-import { numberAt } from "../core/sortable.js";
-import type { QueueReader } from "./draft.js";
-import type { ChildResult, OpenChild } from "./family.js";
-import { EXTENDED, parse, type StoredJob, textOf } from "./job-record.js";
+import type { KeyRecord } from "../../client/api/watch-types.ts";
+import { numberAt } from "../core/sortable.ts";
+import type { QueueReader } from "./draft.ts";
+import type { ChildResult, OpenChild } from "./family.ts";
+import { EXTENDED, parse, type StoredJob, textOf } from "./job-record.ts";
 import {
   entryOf,
   GUARD_KEY,
   type JournalEntry,
   type StoredStep,
   type UndoEntry,
-} from "./journal-entry.js";
-import { type Span, spanOf } from "./queue-keys.js";
+} from "./journal-entry.ts";
+import { type Span, spanOf } from "./queue-keys.ts";
 
 /** A `StoredStep`, with the revision and the size of its key's value. */
 export interface LoadedStep extends StoredStep {

@@ -1,11 +1,12 @@
-import type { KeyRecord, KeySelection, WatchEvent } from "@d-engine/client";
-import type { OutputEvent, OutputOptions } from "../api/output-types.js";
-import { parse, parseRecord } from "./job-record.js";
-import { watchJob } from "./job-watch.js";
-import { spanOf } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
-import { noSuchJob } from "./read-jobs.js";
-import { cursorOf, DROPPED, type OutputChunk, RESTART, VALUE } from "./stored-output.js";
+import type { KeySelection } from "../../client/api/key-selection.ts";
+import type { KeyRecord, WatchEvent } from "../../client/api/watch-types.ts";
+import type { OutputEvent, OutputOptions } from "../api/output-types.ts";
+import { parse, parseRecord } from "./job-record.ts";
+import { watchJob } from "./job-watch.ts";
+import { spanOf } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { noSuchJob } from "./read-jobs.ts";
+import { cursorOf, DROPPED, type OutputChunk, RESTART, VALUE } from "./stored-output.ts";
 
 const chunksPerRead = 64;
 /** A reader that is further behind its watch forgets the chunks, and reads them when it gets to them. */

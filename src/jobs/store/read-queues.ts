@@ -1,17 +1,17 @@
-import type { EngineClient } from "@d-engine/client";
-import type { QueueStatus } from "../api/inspection-types.js";
-import type { JobCounts } from "../api/job-types.js";
-import { numberAt, sortable } from "../core/sortable.js";
-import { countBackingOff } from "../inspect/scan/count-backing-off.js";
-import { sourceOf } from "../inspect/source-of.js";
-import { parse, type WaitingEntry } from "./job-record.js";
-import { parseConfig } from "./queue-config.js";
-import { queuesRoot, type Span, spanOf } from "./queue-keys.js";
-import { queueNames } from "./queue-names.js";
-import { QueueStore } from "./queue-store.js";
-import { type IndexPage, readIndex } from "./read-index.js";
-import { countJobs } from "./read-jobs.js";
-import { FAILED_UNDO_OFFSET } from "./undoing.js";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { QueueStatus } from "../api/inspection-types.ts";
+import type { JobCounts } from "../api/job-types.ts";
+import { numberAt, sortable } from "../core/sortable.ts";
+import { countBackingOff } from "../inspect/scan/count-backing-off.ts";
+import { sourceOf } from "../inspect/source-of.ts";
+import { parse, type WaitingEntry } from "./job-record.ts";
+import { parseConfig } from "./queue-config.ts";
+import { queuesRoot, type Span, spanOf } from "./queue-keys.ts";
+import { queueNames } from "./queue-names.ts";
+import { QueueStore } from "./queue-store.ts";
+import { type IndexPage, readIndex } from "./read-index.ts";
+import { countJobs } from "./read-jobs.ts";
+import { FAILED_UNDO_OFFSET } from "./undoing.ts";
 
 /** A queue, as operators see it. */
 export interface QueueSummary

@@ -1,18 +1,19 @@
-import type { Transaction } from "@d-engine/coordination";
-import { isPassing, runningOn } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { JobState, RetryOptions } from "../api/job-types.js";
-import { HISTORY } from "../history/stored-history.js";
-import type { Bulk, Repair } from "./bulk.js";
-import { configure } from "./configure.js";
-import { reviveDeduped } from "./dedupe.js";
-import { changed } from "./job-record.js";
-import { refuseOlderWorkers } from "./older-workers.js";
-import { cancelOrphans } from "./orphans.js";
-import type { QueueChange } from "./queue-change.js";
-import type { QueueStore } from "./queue-store.js";
-import { planRewind } from "./rewind.js";
-import { resumedUndoing } from "./undoing.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { runningOn } from "../../coordination/recipe-ports.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import type { JobState, RetryOptions } from "../api/job-types.ts";
+import { HISTORY } from "../history/stored-history.ts";
+import type { Bulk, Repair } from "./bulk.ts";
+import { configure } from "./configure.ts";
+import { reviveDeduped } from "./dedupe.ts";
+import { changed } from "./job-record.ts";
+import { refuseOlderWorkers } from "./older-workers.ts";
+import { cancelOrphans } from "./orphans.ts";
+import type { QueueChange } from "./queue-change.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { planRewind } from "./rewind.ts";
+import { resumedUndoing } from "./undoing.ts";
 
 /** Removing jobs moves others, such as their parents, so `deleteQueue` goes through the states again. */
 const deletePassesMax = 10;

@@ -5,12 +5,12 @@
  * Two keys record this. The one in the journal keeps a removal from deleting it. The one in the
  * parent's family lets `cancelOrphans` release it.
  */
-import type { TxnStep } from "@d-engine/client";
-import type { QueueReader } from "./draft.js";
-import type { OpenChild } from "./family.js";
-import type { Entry } from "./job-record.js";
-import type { Departure, QueueChange } from "./queue-change.js";
-import { type QueueKeys, spanOf } from "./queue-keys.js";
+import type { TxnStep } from "../../client/api/kv/txn-steps.ts";
+import type { QueueReader } from "./draft.ts";
+import type { OpenChild } from "./family.ts";
+import type { Entry } from "./job-record.ts";
+import type { Departure, QueueChange } from "./queue-change.ts";
+import { type QueueKeys, spanOf } from "./queue-keys.ts";
 
 /** The transaction's parts for the parent's queue and for the children's. */
 export interface Family {

@@ -1,6 +1,6 @@
-import { spread } from "@d-engine/coordination/internal";
-import { backoffMs } from "@d-engine/core";
-import type { JobRecord } from "./job-record.js";
+import { backoffMs } from "../../base/timing/backoff.ts";
+import { spread } from "../../coordination/internal/retry-backoff.ts";
+import type { JobRecord } from "./job-record.ts";
 
 const defaultBackoff = { firstMs: 1_000, maxMs: 3_600_000 };
 

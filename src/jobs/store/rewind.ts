@@ -1,10 +1,10 @@
 /* What `retry` does to the journal of a failed job. */
 
-import { EngineError } from "@d-engine/core";
-import type { RetryOptions } from "../api/job-types.js";
-import { sortable } from "../core/sortable.js";
-import { markOrphans } from "./family.js";
-import type { JobRecord, StoredJob } from "./job-record.js";
+import { EngineError } from "../../base/errors.ts";
+import type { RetryOptions } from "../api/job-types.ts";
+import { sortable } from "../core/sortable.ts";
+import { markOrphans } from "./family.ts";
+import type { JobRecord, StoredJob } from "./job-record.ts";
 import {
   entryJson,
   entryOf,
@@ -13,10 +13,10 @@ import {
   type JournalEntry,
   parseEntryKey,
   reopened,
-} from "./journal-entry.js";
-import type { QueueChange } from "./queue-change.js";
-import { type Children, type LoadedJournal, type LoadedStep, readJournal } from "./read-journal.js";
-import { planForgetOutput } from "./stored-output.js";
+} from "./journal-entry.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { type Children, type LoadedJournal, type LoadedStep, readJournal } from "./read-journal.ts";
+import { planForgetOutput } from "./stored-output.ts";
 
 /** A call that the handler has made. Those of 0.4.0 have an empty entry. */
 interface PastCall extends ReturnType<typeof parseEntryKey> {

@@ -1,4 +1,4 @@
-import { type CronTimes, cronTimes } from "@d-engine/coordination/internal";
+import { type CronTimes, cronTimes } from "../../coordination/schedule/cron-times.ts";
 
 /** Many schedules share an expression, and finding a time in a zone takes a third of a millisecond. */
 class CachedTimes implements CronTimes {

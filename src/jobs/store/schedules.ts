@@ -7,23 +7,23 @@
  *
  * Every change rewrites the last of them, so a worker that adds a job needs a condition only on that key.
  */
-import { EngineError } from "@d-engine/core";
-import type { JobOptions } from "../api/job-types.js";
+import { EngineError } from "../../base/errors.ts";
+import type { JobOptions } from "../api/job-types.ts";
 import type {
   JobSchedule,
   JobScheduleOptions,
   SchedulePage,
   SchedulesOptions,
-} from "../api/schedule-types.js";
-import { countWithin } from "./bulk.js";
-import { dueKey, putDue } from "./due-keys.js";
-import { type JobRecord, NEVER, parse, textOf } from "./job-record.js";
-import { type AddRules, type PreparedJob, prepareJob } from "./prepare-job.js";
-import type { QueueChange } from "./queue-change.js";
-import { spanOf } from "./queue-keys.js";
-import type { QueueStore } from "./queue-store.js";
-import { PAGE_BYTES_MAX } from "./read-jobs.js";
-import { scheduleTimes } from "./schedule-times.js";
+} from "../api/schedule-types.ts";
+import { countWithin } from "./bulk.ts";
+import { dueKey, putDue } from "./due-keys.ts";
+import { type JobRecord, NEVER, parse, textOf } from "./job-record.ts";
+import { type AddRules, type PreparedJob, prepareJob } from "./prepare-job.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { spanOf } from "./queue-keys.ts";
+import type { QueueStore } from "./queue-store.ts";
+import { PAGE_BYTES_MAX } from "./read-jobs.ts";
+import { scheduleTimes } from "./schedule-times.ts";
 
 /** The part of a schedule that `queue.schedule` sets. */
 export interface SchedulePlan {

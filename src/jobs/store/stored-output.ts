@@ -9,12 +9,12 @@
  * nothing, and a cursor is never reused by another job with the same id.
  */
 
-import { sortable } from "../core/sortable.js";
-import type { QueueReader } from "./draft.js";
-import { parse } from "./job-record.js";
-import type { QueueChange } from "./queue-change.js";
-import { spanOf } from "./queue-keys.js";
-import { forEach } from "./read-journal.js";
+import { sortable } from "../core/sortable.ts";
+import type { QueueReader } from "./draft.ts";
+import { parse } from "./job-record.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { spanOf } from "./queue-keys.ts";
+import { forEach } from "./read-journal.ts";
 
 export const OUTPUT_VALUE_BYTES_MAX = 65_536;
 export const OUTPUT_BYTES_MAX = 16 * 1_048_576;

@@ -8,8 +8,8 @@
  * A job that is being undone is an ordinary unfinished job. It is claimed, backs off and is recovered after
  * a crash like any other, and it keeps the slot of its group. Only the meaning of its attempts differs.
  */
-import type { JobError } from "../api/job-types.js";
-import { type JobRecord, NEVER, type UndoState } from "./job-record.js";
+import type { JobError } from "../api/job-types.ts";
+import { type JobRecord, NEVER, type UndoState } from "./job-record.ts";
 
 export const UNDO_ATTEMPTS = 20;
 

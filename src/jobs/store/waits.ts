@@ -1,20 +1,20 @@
-import { EngineError } from "@d-engine/core";
-import type { JobRecord } from "./job-record.js";
+import { EngineError } from "../../base/errors.ts";
 import {
   type ClaimedJob,
   EXTENDED,
   familyIdOf,
+  type JobRecord,
   NEVER,
   parse,
   type StoredJob,
-} from "./job-record.js";
-import { finishedStep, type StepEntry, type StoredStep } from "./journal-entry.js";
-import { refuseOlderWorkers } from "./older-workers.js";
-import type { OpenWait, Pause } from "./outcome.js";
-import type { QueueChange } from "./queue-change.js";
-import { stepsMaxOf } from "./queue-config.js";
-import { readJournal, stepsWithOpenChildren } from "./read-journal.js";
-import { isUndoing } from "./undoing.js";
+} from "./job-record.ts";
+import { finishedStep, type StepEntry, type StoredStep } from "./journal-entry.ts";
+import { refuseOlderWorkers } from "./older-workers.ts";
+import type { OpenWait, Pause } from "./outcome.ts";
+import type { QueueChange } from "./queue-change.ts";
+import { stepsMaxOf } from "./queue-config.ts";
+import { readJournal, stepsWithOpenChildren } from "./read-journal.ts";
+import { isUndoing } from "./undoing.ts";
 
 /**
  * Ends a run that has paused. The job is delayed, unless something has come for it since the run last

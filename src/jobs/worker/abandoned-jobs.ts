@@ -1,6 +1,6 @@
-import { type ActiveEntry, isSuspect, parse, parseRecord, textOf } from "../store/job-record.js";
-import { spanOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
+import { type ActiveEntry, isSuspect, parse, parseRecord, textOf } from "../store/job-record.ts";
+import { spanOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
 
 /** After this many excused crashes, the next one counts. */
 const excusedMax = 5;

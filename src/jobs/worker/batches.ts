@@ -1,11 +1,11 @@
 import { isNativeError } from "node:util/types";
-import type { Clock, Timer } from "@d-engine/core";
-import type { BatchHandler, BatchJob } from "../api/handler-types.js";
-import { PermanentFailure } from "../api/job-errors.js";
-import type { BatchOptions } from "../api/worker-types.js";
-import type { Handlers } from "./handlers.js";
-import type { AttemptPort } from "./steps/attempt-port.js";
-import { runHandler } from "./steps/run-handler.js";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { BatchHandler, BatchJob } from "../api/handler-types.ts";
+import { PermanentFailure } from "../api/job-errors.ts";
+import type { BatchOptions } from "../api/worker-types.ts";
+import type { Handlers } from "./handlers.ts";
+import type { AttemptPort } from "./steps/attempt-port.ts";
+import { runHandler } from "./steps/run-handler.ts";
 
 interface Member<Data> {
   readonly attempt: AttemptPort<Data>;

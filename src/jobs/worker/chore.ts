@@ -1,5 +1,6 @@
-import { retryBackoff } from "@d-engine/coordination/internal";
-import type { Backoff, Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { Backoff } from "../../base/timing/backoff.ts";
+import { retryBackoff } from "../../coordination/internal/retry-backoff.ts";
 
 /** Background work that runs on request, one run at a time, and is retried with backoff. */
 export class Chore {

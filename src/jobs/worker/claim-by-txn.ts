@@ -1,14 +1,20 @@
-import type { KeyRange, TxnBranch, TxnCondition, TxnStep } from "@d-engine/client";
-import { isFull, txnParts } from "@d-engine/client/internal";
-import type { Membership } from "../core/presence.js";
-import { usingReserve } from "../core/reserve.js";
-import { type ActiveEntry, EXTENDED, parse, type WaitingEntry } from "../store/job-record.js";
-import type { QueueConfig } from "../store/queue-config.js";
-import { spanOf, twinOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { readIndex } from "../store/read-index.js";
-import { type Claim, claimOf } from "./claims.js";
-import type { Permits } from "./start-window.js";
+import type { KeyRange } from "../../client/api/kv/range.ts";
+import {
+  type TxnBranch,
+  type TxnCondition,
+  type TxnStep,
+  txnParts,
+} from "../../client/api/kv/txn-steps.ts";
+import { isFull } from "../../client/api/retry.ts";
+import type { Membership } from "../core/presence.ts";
+import { usingReserve } from "../core/reserve.ts";
+import { type ActiveEntry, EXTENDED, parse, type WaitingEntry } from "../store/job-record.ts";
+import type { QueueConfig } from "../store/queue-config.ts";
+import { spanOf, twinOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { readIndex } from "../store/read-index.ts";
+import { type Claim, claimOf } from "./claims.ts";
+import type { Permits } from "./start-window.ts";
 
 /** Narrows a claim in a full store. */
 export interface Restriction {

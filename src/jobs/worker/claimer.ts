@@ -1,24 +1,20 @@
-import {
-  type AbstractKvClient,
-  BLOCKED_MS_MAX,
-  type Exchange,
-  type Exchanged,
-  exchange,
-} from "@d-engine/client/internal";
-import type { CancelSignal } from "@d-engine/core";
-import { ExchangeSupport } from "../core/exchanges.js";
-import type { Membership } from "../core/presence.js";
-import { newOrder } from "../core/sortable.js";
-import type { Basis } from "../store/draft.js";
-import { EXTENDED, parse, type WaitingEntry } from "../store/job-record.js";
-import { parseConfig, type QueueConfig } from "../store/queue-config.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { type Claimed, claimByTxn, type Demand, readCandidates } from "./claim-by-txn.js";
-import { type Claim, claimOf, type EndedAttempt } from "./claims.js";
-import { exchangeOf, TrimPace, takeOf } from "./queue-exchange.js";
-import type { ReservePolicy } from "./reserve-policy.js";
-import { type Permits, StartWindow } from "./start-window.js";
-import type { SuspectRamp } from "./suspect-ramp.js";
+import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { type Exchange, type Exchanged, exchange } from "../../client/api/kv/exchange.ts";
+import { BLOCKED_MS_MAX } from "../../client/api/kv/standby.ts";
+import { ExchangeSupport } from "../core/exchanges.ts";
+import type { Membership } from "../core/presence.ts";
+import { newOrder } from "../core/sortable.ts";
+import type { Basis } from "../store/draft.ts";
+import { EXTENDED, parse, type WaitingEntry } from "../store/job-record.ts";
+import { parseConfig, type QueueConfig } from "../store/queue-config.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { type Claimed, claimByTxn, type Demand, readCandidates } from "./claim-by-txn.ts";
+import { type Claim, claimOf, type EndedAttempt } from "./claims.ts";
+import { exchangeOf, TrimPace, takeOf } from "./queue-exchange.ts";
+import type { ReservePolicy } from "./reserve-policy.ts";
+import { type Permits, StartWindow } from "./start-window.ts";
+import type { SuspectRamp } from "./suspect-ramp.ts";
 
 /** The result of an exchange. */
 export interface Traded {

@@ -1,7 +1,7 @@
-import { txnParts } from "@d-engine/client/internal";
-import { invariant } from "@d-engine/core";
-import type { Membership } from "../core/presence.js";
-import { checkRecord } from "../store/check-record.js";
+import { invariant } from "../../base/invariant.ts";
+import { txnParts } from "../../client/api/kv/txn-steps.ts";
+import type { Membership } from "../core/presence.ts";
+import { checkRecord } from "../store/check-record.ts";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -10,10 +10,10 @@ import {
   parse,
   parseRecord,
   textOf,
-} from "../store/job-record.js";
-import type { Outcome } from "../store/outcome.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { Permit } from "./start-window.js";
+} from "../store/job-record.ts";
+import type { Outcome } from "../store/outcome.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { Permit } from "./start-window.ts";
 
 /** A job that this worker has just claimed. */
 export interface Claim {

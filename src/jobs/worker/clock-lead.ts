@@ -1,6 +1,6 @@
-import { leadOverMajority } from "@d-engine/client/internal";
-import { scopeOf } from "@d-engine/coordination/internal";
-import type { QueueStore } from "../store/queue-store.js";
+import { leadOverMajority } from "../../client/api/member-clocks.ts";
+import { scopeOf } from "../../coordination/recipe-ports.ts";
+import type { QueueStore } from "../store/queue-store.ts";
 
 /** The clocks are compared again once the date has jumped this far. */
 const jumpMsMax = 10_000;

@@ -1,7 +1,7 @@
-import { atDate } from "@d-engine/coordination/internal";
-import type { Timer } from "@d-engine/core";
-import type { QueueStore } from "../store/queue-store.js";
-import type { ClockLead } from "./clock-lead.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { atDate } from "../../coordination/internal/date-alarm.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { ClockLead } from "./clock-lead.ts";
 
 /** Tells a running attempt that its job's deadline has passed, unless only this machine's clock says so. */
 export class DeadlineTimer {

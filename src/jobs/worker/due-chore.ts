@@ -1,13 +1,13 @@
-import type { Transaction } from "@d-engine/coordination";
-import { atDate } from "@d-engine/coordination/internal";
-import type { Timer } from "@d-engine/core";
-import { numberAt, sortable } from "../core/sortable.js";
-import { NEVER } from "../store/job-record.js";
-import type { QueueChange } from "../store/queue-change.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { IndexPage } from "../store/read-index.js";
-import { Chore } from "./chore.js";
-import type { ClockLead } from "./clock-lead.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { atDate } from "../../coordination/internal/date-alarm.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import { numberAt, sortable } from "../core/sortable.ts";
+import { NEVER } from "../store/job-record.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { IndexPage } from "../store/read-index.ts";
+import { Chore } from "./chore.ts";
+import type { ClockLead } from "./clock-lead.ts";
 
 /** One pass over the entries that are due. */
 export interface DueRound {

@@ -1,20 +1,20 @@
-import type { Transaction } from "@d-engine/coordination";
-import { isEngineError } from "@d-engine/core";
-import { DeadlineExceededError } from "../api/job-errors.js";
-import { countWithin } from "../store/bulk.js";
-import { holdOlderWorkers } from "../store/configure.js";
-import { watchDeadline } from "../store/deadlines.js";
-import { type ClaimedJob, type Entry, parse, type StoredJob } from "../store/job-record.js";
-import { ignoresJournals, lacksUndo } from "../store/older-workers.js";
-import type { QueueChange } from "../store/queue-change.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { IndexEntry } from "../store/read-index.js";
-import { isUndoing } from "../store/undoing.js";
-import type { DueIndex, DueRound } from "./due-chore.js";
-import { dueIndex } from "./due-indexes.js";
-import { withinHookLimit } from "./hook-limit.js";
-import { isWorthRetrying, WRITE_RETRIES_MAX } from "./retries.js";
-import { STOP_GRACE_MS } from "./steps/attempt-port.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Transaction } from "../../coordination/transact/transaction.ts";
+import { DeadlineExceededError } from "../api/job-errors.ts";
+import { countWithin } from "../store/bulk.ts";
+import { holdOlderWorkers } from "../store/configure.ts";
+import { watchDeadline } from "../store/deadlines.ts";
+import { type ClaimedJob, type Entry, parse, type StoredJob } from "../store/job-record.ts";
+import { ignoresJournals, lacksUndo } from "../store/older-workers.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { IndexEntry } from "../store/read-index.ts";
+import { isUndoing } from "../store/undoing.ts";
+import type { DueIndex, DueRound } from "./due-chore.ts";
+import { dueIndex } from "./due-indexes.ts";
+import { withinHookLimit } from "./hook-limit.ts";
+import { isWorthRetrying, WRITE_RETRIES_MAX } from "./retries.ts";
+import { STOP_GRACE_MS } from "./steps/attempt-port.ts";
 
 /** A job that has missed its deadline while it was not active, as it was before that. */
 export interface Expired {

@@ -1,10 +1,10 @@
-import { checkGroups } from "../store/configure.js";
-import type { DueKind, DueValues } from "../store/due-keys.js";
-import { parse, textOf } from "../store/job-record.js";
-import { spanOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { readIndex } from "../store/read-index.js";
-import type { DueIndex } from "./due-chore.js";
+import { checkGroups } from "../store/configure.ts";
+import type { DueKind, DueValues } from "../store/due-keys.ts";
+import { parse, textOf } from "../store/job-record.ts";
+import { spanOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { readIndex } from "../store/read-index.ts";
+import type { DueIndex } from "./due-chore.ts";
 
 /** Makes due jobs ready. */
 export function delayedJobs(store: QueueStore): DueIndex {

@@ -1,20 +1,20 @@
-import { queueFull, readRoom } from "../store/add-jobs.js";
-import { countWithin } from "../store/bulk.js";
-import { dueKey } from "../store/due-keys.js";
-import { changed, type Entry, parse, textOf } from "../store/job-record.js";
-import type { QueueChange } from "../store/queue-change.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { scheduleTimes } from "../store/schedule-times.js";
+import { queueFull, readRoom } from "../store/add-jobs.ts";
+import { countWithin } from "../store/bulk.ts";
+import { dueKey } from "../store/due-keys.ts";
+import { changed, type Entry, parse, textOf } from "../store/job-record.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { scheduleTimes } from "../store/schedule-times.ts";
 import {
   dataOf,
   readSchedules,
   type ScheduleRecord,
   type StoredSchedule,
   writeSchedule,
-} from "../store/schedules.js";
-import type { DueIndex, DueRound } from "./due-chore.js";
-import { dueIndex } from "./due-indexes.js";
-import { ifFull } from "./reserve-policy.js";
+} from "../store/schedules.ts";
+import type { DueIndex, DueRound } from "./due-chore.ts";
+import { dueIndex } from "./due-indexes.ts";
+import { ifFull } from "./reserve-policy.ts";
 
 /** What the worker reports after a round. */
 export interface ScheduleTrouble {

@@ -1,8 +1,8 @@
-import type { EngineClient } from "@d-engine/client";
-import type { ClientGate } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { checkClose } from "../api/argument-checks.js";
-import type { Worker, WorkerStats } from "../api/worker-types.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import type { ClientGate } from "../../coordination/promised/start-gate.ts";
+import { checkClose } from "../api/argument-checks.ts";
+import type { Worker, WorkerStats } from "../api/worker-types.ts";
 
 /** A worker that was created before its client exists. It starts the real one in its turn. */
 export class EarlyWorker implements Worker {

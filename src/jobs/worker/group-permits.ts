@@ -1,12 +1,12 @@
-import { atMost } from "../core/exchanges.js";
-import { newOrder } from "../core/sortable.js";
-import { readRateUse } from "../store/group-rate.js";
-import type { Rate } from "../store/queue-config.js";
-import { RELATIVE_KEYS } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { Claim } from "./claims.js";
-import { type Permit, StartWindow } from "./start-window.js";
-import type { SharedWrites } from "./steps/shared-writes.js";
+import { atMost } from "../core/exchanges.ts";
+import { newOrder } from "../core/sortable.ts";
+import { readRateUse } from "../store/group-rate.ts";
+import type { Rate } from "../store/queue-config.ts";
+import { RELATIVE_KEYS } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { Claim } from "./claims.ts";
+import { type Permit, StartWindow } from "./start-window.ts";
+import type { SharedWrites } from "./steps/shared-writes.ts";
 
 /** A job that holds a slot checks at least this often, since the limit may be raised. */
 const retryMsMax = 60_000;

@@ -1,9 +1,9 @@
-import type { PartHealth } from "@d-engine/coordination/internal";
-import type { JobHandler } from "../api/handler-types.js";
-import type { PauseMonitor } from "./pause-monitor.js";
-import type { AttemptPort } from "./steps/attempt-port.js";
-import { runHandler } from "./steps/run-handler.js";
-import type { WorkerReports } from "./worker-reports.js";
+import type { PartHealth } from "../../coordination/internal/part-health.ts";
+import type { JobHandler } from "../api/handler-types.ts";
+import type { PauseMonitor } from "./pause-monitor.ts";
+import type { AttemptPort } from "./steps/attempt-port.ts";
+import { runHandler } from "./steps/run-handler.ts";
+import type { WorkerReports } from "./worker-reports.ts";
 
 /** The parts of a worker that its `Handlers` may use. */
 export interface HandlersHost {

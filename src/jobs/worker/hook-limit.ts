@@ -1,6 +1,7 @@
-import { pausedMsOf } from "@d-engine/coordination/internal";
-import { EngineError, type Timer } from "@d-engine/core";
-import type { QueueReader } from "../store/draft.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Timer } from "../../base/ports/clock.ts";
+import { pausedMsOf } from "../../coordination/recipe-ports.ts";
+import type { QueueReader } from "../store/draft.ts";
 
 /** The limit for one call of an `onComplete` or `onFailed` function. */
 export const HOOK_MS_MAX = 30_000;

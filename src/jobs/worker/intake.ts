@@ -1,11 +1,13 @@
-import { EXCHANGE_ENTRIES_MAX } from "@d-engine/client/internal";
-import { isPassing, spread } from "@d-engine/coordination/internal";
-import { Cancellation, isEngineError } from "@d-engine/core";
-import type { Membership, Presence } from "../core/presence.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { Chore } from "./chore.js";
-import type { Claimer, Traded } from "./claimer.js";
-import { type Claim, findUnheardClaims } from "./claims.js";
+import { isEngineError } from "../../base/errors.ts";
+import { Cancellation } from "../../base/timing/cancellation.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { spread } from "../../coordination/internal/retry-backoff.ts";
+import { EXCHANGE_ENTRIES_MAX } from "../../wire/codec/exchange.ts";
+import type { Membership, Presence } from "../core/presence.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { Chore } from "./chore.ts";
+import type { Claimer, Traded } from "./claimer.ts";
+import { type Claim, findUnheardClaims } from "./claims.ts";
 
 export interface IntakeSetup {
   readonly store: QueueStore;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { crashError } from "./maintenance.js";
+import { crashError } from "./maintenance.ts";
 
 it("names the process of a crashed worker in plain text", () => {
   expect(crashError("9@2670@vm@node%20%2Fsrv%2Fapp.js").message).toMatch(

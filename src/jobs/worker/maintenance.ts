@@ -1,21 +1,21 @@
-import { processOf } from "@d-engine/coordination/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
-import { countWithin } from "../store/bulk.js";
-import type { DueKind } from "../store/due-keys.js";
-import { type ClaimedJob, changed, EXTENDED } from "../store/job-record.js";
-import { cancelOrphans } from "../store/orphans.js";
-import { isFinalFailure, usesLastAttempt } from "../store/outcome.js";
-import type { QueueChange } from "../store/queue-change.js";
-import type { QueueConfig } from "../store/queue-config.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { type Abandoned, findAbandoned, markExcused } from "./abandoned-jobs.js";
-import { Chore } from "./chore.js";
-import type { ClockLead } from "./clock-lead.js";
-import { DueChore } from "./due-chore.js";
-import { type DeadlineHooks, dueDeadlines } from "./due-deadlines.js";
-import { delayedJobs, dueGroups } from "./due-indexes.js";
-import { dueSchedules, type ScheduleTrouble } from "./due-schedules.js";
-import { Trimmer } from "./trimmer.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { processOf } from "../../coordination/ownership/process-label.ts";
+import { countWithin } from "../store/bulk.ts";
+import type { DueKind } from "../store/due-keys.ts";
+import { type ClaimedJob, changed, EXTENDED } from "../store/job-record.ts";
+import { cancelOrphans } from "../store/orphans.ts";
+import { isFinalFailure, usesLastAttempt } from "../store/outcome.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import type { QueueConfig } from "../store/queue-config.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { type Abandoned, findAbandoned, markExcused } from "./abandoned-jobs.ts";
+import { Chore } from "./chore.ts";
+import type { ClockLead } from "./clock-lead.ts";
+import { DueChore } from "./due-chore.ts";
+import { type DeadlineHooks, dueDeadlines } from "./due-deadlines.ts";
+import { delayedJobs, dueGroups } from "./due-indexes.ts";
+import { dueSchedules, type ScheduleTrouble } from "./due-schedules.ts";
+import { Trimmer } from "./trimmer.ts";
 
 /** An attempt whose worker has disappeared. */
 export interface Crash {

@@ -1,5 +1,5 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { QueueStore } from "../store/queue-store.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { QueueStore } from "../store/queue-store.ts";
 
 /** After this many queues, a worker forgets them and checks each again. */
 const queuesMax = 1_000;

@@ -1,10 +1,10 @@
-import { atDate } from "@d-engine/coordination/internal";
-import type { Timer } from "@d-engine/core";
-import { numberAt, sortable } from "../core/sortable.js";
-import { type EarlyPause, textOf } from "../store/job-record.js";
-import { spanOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { Chore } from "./chore.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { atDate } from "../../coordination/internal/date-alarm.ts";
+import { numberAt, sortable } from "../core/sortable.ts";
+import { type EarlyPause, textOf } from "../store/job-record.ts";
+import { spanOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { Chore } from "./chore.ts";
 
 export interface PauseMonitorSetup {
   readonly store: QueueStore;

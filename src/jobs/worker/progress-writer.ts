@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
 
 /** The least time between two writes. */
 const intervalMs = 100;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { EndedAttempt } from "./claims.js";
-import { TrimPace } from "./queue-exchange.js";
+import type { EndedAttempt } from "./claims.ts";
+import { TrimPace } from "./queue-exchange.ts";
 
 const ended = (kind: string, bytes: number, result?: string) =>
   ({ outcome: { kind, result }, claim: { job: { claim: { entry: { bytes } } } } }) as EndedAttempt;

@@ -1,22 +1,22 @@
+import type { Exchange } from "../../client/api/kv/exchange.ts";
 import type {
-  Exchange,
   ExchangeChange,
   ExchangeCondition,
   ExchangeStep,
   ExchangeTake,
   ExchangeTrim,
   ExchangeWrite,
-} from "@d-engine/client/internal";
-import { atMost, step, unchanged, variable } from "../core/exchanges.js";
-import { type Membership, WORKERS } from "../core/presence.js";
-import type { Basis } from "../store/draft.js";
-import { EXTENDED } from "../store/job-record.js";
-import { QueueChange } from "../store/queue-change.js";
-import { RELATIVE_KEYS as keys, twinOf } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { Demand } from "./claim-by-txn.js";
-import { type EndedAttempt, resultSizeOf } from "./claims.js";
-import type { Permits } from "./start-window.js";
+} from "../../wire/codec/exchange.ts";
+import { atMost, step, unchanged, variable } from "../core/exchanges.ts";
+import { type Membership, WORKERS } from "../core/presence.ts";
+import type { Basis } from "../store/draft.ts";
+import { EXTENDED } from "../store/job-record.ts";
+import { QueueChange } from "../store/queue-change.ts";
+import { RELATIVE_KEYS as keys, twinOf } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { Demand } from "./claim-by-txn.ts";
+import { type EndedAttempt, resultSizeOf } from "./claims.ts";
+import type { Permits } from "./start-window.ts";
 
 const id = variable.asText(".id");
 const eraseJob = [step("delete", keys.job(id)), step("delete", keys.data(id))];

@@ -1,58 +1,56 @@
-import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import type { Check } from "@d-engine/coordination";
-import {
-  atDate,
-  checked,
-  checkLeaseTtl,
-  internalsOf,
-  isPassing,
-  PartHealth,
-  type RecordChange,
-  registerCopy,
-  scopeOf,
-  settlesWithin,
-} from "@d-engine/coordination/internal";
-import { EngineError, invariant, isEngineError, type Timer } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import { checkClose } from "../api/argument-checks.js";
-import type { JobAttempt } from "../api/handler-types.js";
-import { jobContexts } from "../api/trace-context.js";
-import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.js";
-import { type Membership, Presence } from "../core/presence.js";
-import { HistoryRecorder, type RunEnd } from "../history/history-recorder.js";
-import { historySourceOf } from "../store/history-source.js";
-import { type ActiveEntry, parse } from "../store/job-record.js";
-import { ignoresJournals, lacksUndo } from "../store/older-workers.js";
-import { stepsMaxOf } from "../store/queue-config.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { isUndoing } from "../store/undoing.js";
-import { Chore } from "./chore.js";
-import { Claimer } from "./claimer.js";
-import { type Claim, countSharable, resultSizeOf } from "./claims.js";
-import { ClockLead } from "./clock-lead.js";
-import type { Expired } from "./due-deadlines.js";
+import { BusyMap } from "../../base/busy-map.ts";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Timer } from "../../base/ports/clock.ts";
+import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
+import type { RecordChange } from "../../coordination/follow/prefix-follower.ts";
+import { atDate } from "../../coordination/internal/date-alarm.ts";
+import { PartHealth } from "../../coordination/internal/part-health.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { registerCopy } from "../../coordination/internal/running-copies.ts";
+import { settlesWithin } from "../../coordination/internal/waiting.ts";
+import { type Check, checked } from "../../coordination/map/codec.ts";
+import { checkLeaseTtl } from "../../coordination/ownership/shared-lease-pool.ts";
+import { internalsOf, scopeOf } from "../../coordination/recipe-ports.ts";
+import { checkClose } from "../api/argument-checks.ts";
+import type { JobAttempt } from "../api/handler-types.ts";
+import { jobContexts } from "../api/trace-context.ts";
+import type { Worker, WorkerStats, WorkOptions } from "../api/worker-types.ts";
+import { type Membership, Presence } from "../core/presence.ts";
+import { HistoryRecorder, type RunEnd } from "../history/history-recorder.ts";
+import { historySourceOf } from "../store/history-source.ts";
+import { type ActiveEntry, parse } from "../store/job-record.ts";
+import { ignoresJournals, lacksUndo } from "../store/older-workers.ts";
+import { stepsMaxOf } from "../store/queue-config.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { isUndoing } from "../store/undoing.ts";
+import { Chore } from "./chore.ts";
+import { Claimer } from "./claimer.ts";
+import { type Claim, countSharable, resultSizeOf } from "./claims.ts";
+import { ClockLead } from "./clock-lead.ts";
+import type { Expired } from "./due-deadlines.ts";
 import {
   type Ending,
   type EndingHooks,
   endAttempt,
   type FirstTry,
   unrecorded,
-} from "./end-attempt.js";
-import { GroupPermits } from "./group-permits.js";
-import type { Handlers } from "./handlers.js";
-import { Intake, isRefused } from "./intake.js";
-import { type Crash, Maintenance } from "./maintenance.js";
-import { ParentAccess } from "./parent-access.js";
-import { type PausedRun, PauseMonitor } from "./pause-monitor.js";
-import { ReservePolicy } from "./reserve-policy.js";
-import { type AttemptHost, attemptOf, RunningJob } from "./running-job.js";
-import { SharedEnds } from "./shared-ends.js";
-import type { Notices } from "./steps/attempt-port.js";
-import { JournalCache } from "./steps/journal-cache.js";
-import { SharedWrites } from "./steps/shared-writes.js";
-import { SuspectRamp } from "./suspect-ramp.js";
-import { Turns } from "./turns.js";
-import { WorkerReports } from "./worker-reports.js";
+} from "./end-attempt.ts";
+import { GroupPermits } from "./group-permits.ts";
+import type { Handlers } from "./handlers.ts";
+import { Intake, isRefused } from "./intake.ts";
+import { type Crash, Maintenance } from "./maintenance.ts";
+import { ParentAccess } from "./parent-access.ts";
+import { type PausedRun, PauseMonitor } from "./pause-monitor.ts";
+import { ReservePolicy } from "./reserve-policy.ts";
+import { type AttemptHost, attemptOf, RunningJob } from "./running-job.ts";
+import { SharedEnds } from "./shared-ends.ts";
+import type { Notices } from "./steps/attempt-port.ts";
+import { JournalCache } from "./steps/journal-cache.ts";
+import { SharedWrites } from "./steps/shared-writes.ts";
+import { SuspectRamp } from "./suspect-ramp.ts";
+import { Turns } from "./turns.ts";
+import { WorkerReports } from "./worker-reports.ts";
 
 interface WorkerSetup<Data> {
   readonly options: WorkOptions<Data>;

@@ -1,11 +1,11 @@
-import type { TxnCondition } from "@d-engine/client";
-import { isFull } from "@d-engine/client/internal";
-import { usingReserve, usingReserveUpTo } from "../core/reserve.js";
-import { evict } from "../store/eviction.js";
-import { parseRecord, type WaitingEntry } from "../store/job-record.js";
-import type { QueueChange } from "../store/queue-change.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { Claimed, Restriction } from "./claim-by-txn.js";
+import type { TxnCondition } from "../../client/api/kv/txn-steps.ts";
+import { isFull } from "../../client/api/retry.ts";
+import { usingReserve, usingReserveUpTo } from "../core/reserve.ts";
+import { evict } from "../store/eviction.ts";
+import { parseRecord, type WaitingEntry } from "../store/job-record.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { Claimed, Restriction } from "./claim-by-txn.ts";
 
 /** The percentage of the job reserve at which each use of it ends. The rest is for ending attempts. */
 const percentMax = {

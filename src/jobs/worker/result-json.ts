@@ -1,5 +1,5 @@
 import { isMap, isSet } from "node:util/types";
-import { describeError, PermanentFailure } from "../api/job-errors.js";
+import { describeError, PermanentFailure } from "../api/job-errors.ts";
 
 /**
  * Converts the result of a handler or of one of its steps. If that fails, a retry would repeat the job's

@@ -1,5 +1,5 @@
-import { isPassing } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError } from "../../base/errors.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
 
 /** How often a user's writes that throw a transient error are tried again. */
 export const WRITE_RETRIES_MAX = 5;

@@ -1,7 +1,8 @@
-import type { Check } from "@d-engine/coordination";
-import { checked, LazySignal } from "@d-engine/coordination/internal";
-import { type Clock, EngineError, type Timer } from "@d-engine/core";
-import type { JobAttempt } from "../api/handler-types.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { LazySignal } from "../../coordination/internal/lazy-signal.ts";
+import { type Check, checked } from "../../coordination/map/codec.ts";
+import type { JobAttempt } from "../api/handler-types.ts";
 import {
   DeadlineExceededError,
   describeError,
@@ -10,10 +11,10 @@ import {
   isPermanent,
   isRetryLater,
   PermanentFailure,
-} from "../api/job-errors.js";
-import type { JobContexts } from "../api/trace-context.js";
-import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.js";
-import { givenAttempts } from "../store/attempts.js";
+} from "../api/job-errors.ts";
+import type { JobContexts } from "../api/trace-context.ts";
+import { isTracing, type JobSpan, startRunSpan, startStepSpan } from "../api/trace-spans.ts";
+import { givenAttempts } from "../store/attempts.ts";
 import {
   type ActiveEntry,
   type EarlyPause,
@@ -23,22 +24,22 @@ import {
   missingPart,
   parse,
   type StoredJob,
-} from "../store/job-record.js";
-import { isFinalFailure, type Outcome, type Pause, usesLastAttempt } from "../store/outcome.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { isUndoing } from "../store/undoing.js";
-import type { Claim } from "./claims.js";
-import type { ClockLead } from "./clock-lead.js";
-import { DeadlineTimer } from "./deadline-timer.js";
-import { type Ending, unrecorded } from "./end-attempt.js";
-import type { Handlers } from "./handlers.js";
-import { OutputWriter } from "./output/output-writer.js";
-import type { PauseMonitor } from "./pause-monitor.js";
-import { ProgressWriter } from "./progress-writer.js";
-import type { ReservePolicy } from "./reserve-policy.js";
-import { resultJson } from "./result-json.js";
-import type { Permit } from "./start-window.js";
-import { StepTracker } from "./step-tracker.js";
+} from "../store/job-record.ts";
+import { isFinalFailure, type Outcome, type Pause, usesLastAttempt } from "../store/outcome.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { isUndoing } from "../store/undoing.ts";
+import type { Claim } from "./claims.ts";
+import type { ClockLead } from "./clock-lead.ts";
+import { DeadlineTimer } from "./deadline-timer.ts";
+import { type Ending, unrecorded } from "./end-attempt.ts";
+import type { Handlers } from "./handlers.ts";
+import { OutputWriter } from "./output/output-writer.ts";
+import type { PauseMonitor } from "./pause-monitor.ts";
+import { ProgressWriter } from "./progress-writer.ts";
+import type { ReservePolicy } from "./reserve-policy.ts";
+import { resultJson } from "./result-json.ts";
+import type { Permit } from "./start-window.ts";
+import { StepTracker } from "./step-tracker.ts";
 import {
   type Activity,
   type AttemptPort,
@@ -48,13 +49,13 @@ import {
   type StepFailure,
   type StepSettings,
   type Write,
-} from "./steps/attempt-port.js";
-import { AttemptStore } from "./steps/attempt-store.js";
-import { overError, pausedError } from "./steps/call.js";
-import type { JournalCache } from "./steps/journal-cache.js";
-import type { SharedWrites } from "./steps/shared-writes.js";
-import { IN_SLOT_MS_MAX } from "./steps/wait-calls.js";
-import type { WorkerReports } from "./worker-reports.js";
+} from "./steps/attempt-port.ts";
+import { AttemptStore } from "./steps/attempt-store.ts";
+import { overError, pausedError } from "./steps/call.ts";
+import type { JournalCache } from "./steps/journal-cache.ts";
+import type { SharedWrites } from "./steps/shared-writes.ts";
+import { IN_SLOT_MS_MAX } from "./steps/wait-calls.ts";
+import type { WorkerReports } from "./worker-reports.ts";
 
 /** The parts of a worker that its attempts use. */
 export interface AttemptHost<Data> {

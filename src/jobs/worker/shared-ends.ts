@@ -1,16 +1,21 @@
-import { type AbstractKvClient, exchange } from "@d-engine/client/internal";
-import { type Carrier, sendCommits, type UnsentCommit } from "@d-engine/coordination/internal";
-import { invariant } from "@d-engine/core";
-import { ExchangeSupport } from "../core/exchanges.js";
-import { commitAsExchange } from "../store/commit-as-exchange.js";
-import type { Basis } from "../store/draft.js";
-import type { QueueChange } from "../store/queue-change.js";
-import { queuesRoot } from "../store/queue-keys.js";
-import type { QueueStore } from "../store/queue-store.js";
-import { Chore } from "./chore.js";
-import { countSharable } from "./claims.js";
-import { type Ending, endTogether, type Shortcut } from "./end-attempt.js";
-import type { RunningJob } from "./running-job.js";
+import { invariant } from "../../base/invariant.ts";
+import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
+import { exchange } from "../../client/api/kv/exchange.ts";
+import {
+  type Carrier,
+  sendCommits,
+  type UnsentCommit,
+} from "../../coordination/transact/shared-commits.ts";
+import { ExchangeSupport } from "../core/exchanges.ts";
+import { commitAsExchange } from "../store/commit-as-exchange.ts";
+import type { Basis } from "../store/draft.ts";
+import type { QueueChange } from "../store/queue-change.ts";
+import { queuesRoot } from "../store/queue-keys.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import { Chore } from "./chore.ts";
+import { countSharable } from "./claims.ts";
+import { type Ending, endTogether, type Shortcut } from "./end-attempt.ts";
+import type { RunningJob } from "./running-job.ts";
 
 export interface SharedEndsSetup<Data> {
   readonly store: QueueStore;

@@ -1,9 +1,9 @@
-import type { Timer } from "@d-engine/core";
-import type { JobSpan } from "../api/trace-spans.js";
-import type { JobRecord } from "../store/job-record.js";
-import type { RunningSteps } from "../store/journal-entry.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { Activity } from "./steps/attempt-port.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import type { JobSpan } from "../api/trace-spans.ts";
+import type { JobRecord } from "../store/job-record.ts";
+import type { RunningSteps } from "../store/journal-entry.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { Activity } from "./steps/attempt-port.ts";
 
 /** A step that ends sooner costs no write. */
 const longMs = 5_000;

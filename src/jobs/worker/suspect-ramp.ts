@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "@d-engine/core";
-import { isPrimeSuspect, type JobRecord } from "../store/job-record.js";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { isPrimeSuspect, type JobRecord } from "../store/job-record.ts";
 
 /** The head start of the first suspect. That of the nth is an nth of it, so the pace grows exponentially. */
 const headStartMs = { early: 500, lastAttempt: 1_000, excused: [3_000, 10_000] };

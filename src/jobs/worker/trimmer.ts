@@ -1,18 +1,17 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { atDate } from "@d-engine/coordination/internal";
-import type { Timer } from "@d-engine/core";
-import { usingReserve } from "../core/reserve.js";
-import { numberAt, sortable } from "../core/sortable.js";
-import { countWithin } from "../store/bulk.js";
-import { type Entry, NEVER, parse } from "../store/job-record.js";
-import type { QueueConfig } from "../store/queue-config.js";
-import { twinOf } from "../store/queue-keys.js";
-import { type IndexEntry, readIndex } from "../store/read-index.js";
-import { countWithinJournals, removalOf } from "../store/retained-journals.js";
-import { FAILED_UNDO_OFFSET } from "../store/undoing.js";
-import { Chore } from "./chore.js";
-import type { DueChoreSetup } from "./due-chore.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { type TxnCondition, type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
+import { atDate } from "../../coordination/internal/date-alarm.ts";
+import { usingReserve } from "../core/reserve.ts";
+import { numberAt, sortable } from "../core/sortable.ts";
+import { countWithin } from "../store/bulk.ts";
+import { type Entry, NEVER, parse } from "../store/job-record.ts";
+import type { QueueConfig } from "../store/queue-config.ts";
+import { twinOf } from "../store/queue-keys.ts";
+import { type IndexEntry, readIndex } from "../store/read-index.ts";
+import { countWithinJournals, removalOf } from "../store/retained-journals.ts";
+import { FAILED_UNDO_OFFSET } from "../store/undoing.ts";
+import { Chore } from "./chore.ts";
+import type { DueChoreSetup } from "./due-chore.ts";
 
 type FinishedState = "completed" | "failed";
 

@@ -1,15 +1,16 @@
-import { isPassing, runningOn } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { checkBackoffResult } from "../api/argument-checks.js";
-import type { JobAttempt } from "../api/handler-types.js";
-import { describeError } from "../api/job-errors.js";
-import type { JobError } from "../api/job-types.js";
-import type { WorkOptions } from "../api/worker-types.js";
-import { failureText, QueueLog } from "../core/queue-log.js";
-import { counted } from "../inspect/reasons.js";
-import type { QueueStore } from "../store/queue-store.js";
-import type { ScheduleTrouble } from "./due-schedules.js";
-import type { StepFailure } from "./steps/attempt-port.js";
+import { isEngineError } from "../../base/errors.ts";
+import { isPassing } from "../../coordination/internal/passing-errors.ts";
+import { runningOn } from "../../coordination/recipe-ports.ts";
+import { checkBackoffResult } from "../api/argument-checks.ts";
+import type { JobAttempt } from "../api/handler-types.ts";
+import { describeError } from "../api/job-errors.ts";
+import type { JobError } from "../api/job-types.ts";
+import type { WorkOptions } from "../api/worker-types.ts";
+import { failureText, QueueLog } from "../core/queue-log.ts";
+import { counted } from "../inspect/reasons.ts";
+import type { QueueStore } from "../store/queue-store.ts";
+import type { ScheduleTrouble } from "./due-schedules.ts";
+import type { StepFailure } from "./steps/attempt-port.ts";
 
 /** A worker remembers this many warnings about handlers, so that it prints each only once. */
 const misusesMax = 100;

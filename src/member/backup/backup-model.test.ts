@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { BackedUpStore } from "./testing/backed-up-store.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { BackedUpStore } from "./testing/backed-up-store.ts";
 
 const lease = fc.integer({ min: 1, max: 3 });
 const valueBytes = fc.oneof({ weight: 30, arbitrary: fc.nat(300) }, fc.nat(3 << 20));

@@ -2,10 +2,10 @@ import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import * as fc from "fast-check";
 import { beforeAll, expect, it, vi } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { recordChoice } from "./catalog/line-records.js";
-import { BackupKey, secretsText } from "./format/backup-key.js";
-import { BackedUpStore } from "./testing/backed-up-store.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { recordChoice } from "./catalog/line-records.ts";
+import { BackupKey, secretsText } from "./format/backup-key.ts";
+import { BackedUpStore } from "./testing/backed-up-store.ts";
 
 // Each restore derives its keys again, and the real scrypt takes a tenth of a second. `vi.mock` would
 // not reach the compiled modules, which Node.js loads itself.

@@ -1,5 +1,5 @@
 import { type StatsFs, statfsSync } from "node:fs";
-import { files } from "@d-engine/platform/internal";
+import { files } from "../../platform/threads/files.ts";
 
 export interface DiskSpaceReading {
   /** Bytes available to an unprivileged process. */

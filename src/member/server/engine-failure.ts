@@ -1,5 +1,5 @@
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 
 /**
  * Ends the leases of an engine's clients as soon as the engine fails. Otherwise lock holders would

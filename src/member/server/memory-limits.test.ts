@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { memoryLimits } from "./memory-limits.js";
+import { memoryLimits } from "./memory-limits.ts";
 
 const MIB = 2 ** 20;
 

@@ -1,11 +1,16 @@
-import { type ConnectOptions, connectLazily, type RemoteClient } from "@d-engine/client";
-import { memberToken } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { ForwardingClient, type KvNode, type LocalNode, QUEUE_LIMITS } from "@d-engine/node";
-import { LeaderLink, peerAddresses } from "@d-engine/node/internal";
-import { nodeClock } from "@d-engine/storage";
-import { ProgramToken } from "./auth/program-token.js";
-import type { NodeSecurity } from "./security/node-security.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { ConnectOptions } from "../../client/connections/connect-options.ts";
+import { memberToken } from "../../client/connections/credentials.ts";
+import { connectLazily } from "../../client/remote/connect.ts";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { ForwardingClient } from "../node/clients/forwarding-client.ts";
+import { LeaderLink, peerAddresses } from "../node/clients/leader-link.ts";
+import { QUEUE_LIMITS } from "../node/kv-node/backpressure-queue.ts";
+import type { KvNode } from "../node/kv-node/kv-node.ts";
+import type { LocalNode } from "../node/kv-node/local-node.ts";
+import { ProgramToken } from "./auth/program-token.ts";
+import type { NodeSecurity } from "./security/node-security.ts";
 
 type Security = Pick<NodeSecurity, "clientTls">;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ProcessRef } from "./process-ref.js";
+import { ProcessRef } from "./process-ref.ts";
 
 /** Counts the timers that keep this process alive. */
 function timers(): number {

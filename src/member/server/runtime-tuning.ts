@@ -1,6 +1,6 @@
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { memoryLimits } from "./memory-limits.js";
+import { memoryLimits } from "./memory-limits.ts";
 
 /** Heap growth allowed between full collections, in percent. By default V8 picks 10 to 300. */
 const growthPercent = 200;

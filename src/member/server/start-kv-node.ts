@@ -1,61 +1,62 @@
 import { existsSync } from "node:fs";
-import { checkBucketName, raiseCommand, targetOpener } from "@d-engine/backup/internal";
-import {
-  EngineError,
-  type NodeIdentity,
-  type RecoveryProgress,
-  silentLogger,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { KvNode, kvStamps, QuotaSync } from "@d-engine/node";
-import { FullDiskHandover } from "@d-engine/node/internal";
-import { MemoryStorage, nodeClock, nodeFileStorage } from "@d-engine/storage";
-import {
-  IDENTITY_NAME,
-  LOCK_NAME,
-  LogCounters,
-  naming,
-  OwnedDirectory,
-} from "@d-engine/storage/internal";
-import { Attempts } from "./auth/attempts.js";
-import { BackupTap } from "./backups/backup-tap.js";
-import { openCurrentStore } from "./backups/restore-if-behind.js";
-import { restoreIfEmpty } from "./backups/restore-if-empty.js";
-import { backupLogger, checkBackupsApart, placeOf, startBackups } from "./backups/start-backups.js";
-import { forgetPendingJoin, pendingInstanceId } from "./bootstrap/pending-join.js";
-import { settingsThatDisagree } from "./bootstrap/stored-identity.js";
-import { DiskSpace } from "./disk-space.js";
+import { EngineError } from "../../base/errors.ts";
+import { silentLogger } from "../../base/ports/logger.ts";
+import type { NodeIdentity, RecoveryProgress } from "../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import { LOCK_NAME } from "../../store/storage/directory/data-directory.ts";
+import { IDENTITY_NAME } from "../../store/storage/directory/identity-file.ts";
+import { LogCounters } from "../../store/storage/log/log-counters.ts";
+import { MemoryStorage } from "../../store/storage/memory/memory-storage.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import { nodeFileStorage } from "../../store/storage/node/open-file-storage.ts";
+import { OwnedDirectory } from "../../store/storage/node/owned-directory.ts";
+import { naming } from "../../store/storage/storage-errors.ts";
+import { raiseCommand } from "../backup/restore/restored-revision.ts";
+import { checkBucketName } from "../backup/targets/check-bucket-name.ts";
+import { targetOpener } from "../backup/targets/open-target.ts";
+import { KvNode } from "../node/kv-node/kv-node.ts";
+import { kvStamps } from "../node/kv-node/kv-stamps.ts";
+import { FullDiskHandover } from "../node/members/full-disk-handover.ts";
+import { QuotaSync } from "../node/members/quota-sync.ts";
+import { Attempts } from "./auth/attempts.ts";
+import { BackupTap } from "./backups/backup-tap.ts";
+import { openCurrentStore } from "./backups/restore-if-behind.ts";
+import { restoreIfEmpty } from "./backups/restore-if-empty.ts";
+import { backupLogger, checkBackupsApart, placeOf, startBackups } from "./backups/start-backups.ts";
+import { forgetPendingJoin, pendingInstanceId } from "./bootstrap/pending-join.ts";
+import { settingsThatDisagree } from "./bootstrap/stored-identity.ts";
+import { DiskSpace } from "./disk-space.ts";
 import {
   checkDefaultAddress,
   checkListening,
   isUnjoined,
   type StoredMember,
-} from "./join/directory-fit.js";
-import { checkMemberJoin } from "./join/join-target.js";
-import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.js";
-import { returnWithNewDirectory } from "./join/return-to-cluster.js";
-import { hasOlderProcesses, objectionOfOlderProcesses } from "./local/older-processes.js";
-import { aloneMarkerPath, markWhileAlone } from "./local/standby/alone-marker.js";
-import { renewalPath } from "./local/standby/renewal-file.js";
-import { RenewalReader } from "./local/standby/renewal-reader.js";
-import { StartupMarker } from "./local/startup-marker.js";
-import { damageReporter } from "./observability/damage-reporter.js";
-import { joinTransport } from "./security/outbound.js";
-import type { ResolvedSettings } from "./settings/options.js";
-import { settingAdvice } from "./settings/setting-conflicts.js";
-import type { StartSurroundings } from "./settings/start-hooks.js";
+} from "./join/directory-fit.ts";
+import { checkMemberJoin } from "./join/join-target.ts";
+import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.ts";
+import { returnWithNewDirectory } from "./join/return-to-cluster.ts";
+import { hasOlderProcesses, objectionOfOlderProcesses } from "./local/older-processes.ts";
+import { aloneMarkerPath, markWhileAlone } from "./local/standby/alone-marker.ts";
+import { renewalPath } from "./local/standby/renewal-file.ts";
+import { RenewalReader } from "./local/standby/renewal-reader.ts";
+import { StartupMarker } from "./local/startup-marker.ts";
+import { damageReporter } from "./observability/damage-reporter.ts";
+import { joinTransport } from "./security/outbound.ts";
+import type { ResolvedSettings } from "./settings/options.ts";
+import { settingAdvice } from "./settings/setting-conflicts.ts";
+import type { StartSurroundings } from "./settings/start-hooks.ts";
 import {
   defaultCacheBytes,
   diskQuota,
   memoryQuota,
   pageSizes,
   spaceForWrites,
-} from "./settings/store-quota.js";
-import { keepingStoredFiles } from "./settings/stored-files.js";
-import { StoreSpace } from "./space/store-space.js";
-import { givenAddresses, type StartNodeSetup, startNode } from "./start-node.js";
-import type { StartedKvNode } from "./started-kv-node.js";
-import { nodePorts, requestMemoryBytes } from "./wire/node-ports.js";
+} from "./settings/store-quota.ts";
+import { keepingStoredFiles } from "./settings/stored-files.ts";
+import { StoreSpace } from "./space/store-space.ts";
+import { givenAddresses, type StartNodeSetup, startNode } from "./start-node.ts";
+import type { StartedKvNode } from "./started-kv-node.ts";
+import { nodePorts, requestMemoryBytes } from "./wire/node-ports.ts";
 
 /**
  * Starts a key-value node on a data directory, creating the directory if needed.

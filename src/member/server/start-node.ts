@@ -1,43 +1,41 @@
 import { crc32 } from "node:zlib";
-import {
-  type Clock,
-  type EngineError,
-  type Logger,
-  type NodeId,
-  type NodeIdentity,
-  type OpenedStorage,
-  type Random,
-  type StateMachine,
-  type StorageEngine,
-  silentLogger,
-} from "@d-engine/core";
-import type { MemorySize } from "@d-engine/kv";
-import {
-  type GivenAddress,
-  greeter,
-  type Joined,
-  LeaseFeed,
-  type Member,
-  type StampSource,
-  startMember,
-} from "@d-engine/node";
-import type { DamageReporter, LogTap } from "@d-engine/node/internal";
-import { type FileSystem, nodeClock } from "@d-engine/storage";
-import { bootstrapIdentity } from "./bootstrap/initial-cluster.js";
-import { askToJoin } from "./join/ask-to-join.js";
-import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.js";
-import { rejoinInitialMember } from "./join/rejoin-initial-member.js";
-import { replaceEmptyDirectory } from "./join/replace-directory.js";
-import { Diagnostics } from "./observability/diagnostics.js";
-import { PeerTransport } from "./peers/peer-transport.js";
-import { ProcessRef } from "./process-ref.js";
-import { removeScratch } from "./repair/remove-scratch.js";
-import { NodeSecurity } from "./security/node-security.js";
-import { joinTransport, outboundOptions } from "./security/outbound.js";
-import type { ResolvedSettings } from "./settings/options.js";
-import type { StartSurroundings } from "./settings/start-hooks.js";
-import { dialNowhere } from "./wire/dial.js";
-import { messageSizes } from "./wire/message-sizes.js";
+import type { EngineError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { type Logger, silentLogger } from "../../base/ports/logger.ts";
+import type { Random } from "../../base/ports/random.ts";
+import type { StateMachine } from "../../raft/ports/state-machine.ts";
+import type {
+  NodeIdentity,
+  OpenedStorage,
+  StorageEngine,
+} from "../../raft/ports/storage-engine.ts";
+import type { MemorySize } from "../../store/kv/room/store-memory.ts";
+import type { FileSystem } from "../../store/storage/file-system.ts";
+import { nodeClock } from "../../store/storage/node/node-clock.ts";
+import type { StampSource } from "../node/driver/cluster-time.ts";
+import type { DamageReporter } from "../node/driver/driver-setup.ts";
+import type { LogTap } from "../node/driver/log-tap.ts";
+import { LeaseFeed } from "../node/driver/reads/lease-feed.ts";
+import type { Joined } from "../node/joining/join-cluster.ts";
+import { greeter } from "../node/members/greeter.ts";
+import type { GivenAddress } from "../node/members/member-search.ts";
+import { type Member, startMember } from "../node/members/start-member.ts";
+import { bootstrapIdentity } from "./bootstrap/initial-cluster.ts";
+import { askToJoin } from "./join/ask-to-join.ts";
+import { beginsEmpty, pullFirstSnapshot } from "./join/first-snapshot.ts";
+import { rejoinInitialMember } from "./join/rejoin-initial-member.ts";
+import { replaceEmptyDirectory } from "./join/replace-directory.ts";
+import { Diagnostics } from "./observability/diagnostics.ts";
+import { PeerTransport } from "./peers/peer-transport.ts";
+import { ProcessRef } from "./process-ref.ts";
+import { removeScratch } from "./repair/remove-scratch.ts";
+import { NodeSecurity } from "./security/node-security.ts";
+import { joinTransport, outboundOptions } from "./security/outbound.ts";
+import type { ResolvedSettings } from "./settings/options.ts";
+import type { StartSurroundings } from "./settings/start-hooks.ts";
+import { dialNowhere } from "./wire/dial.ts";
+import { messageSizes } from "./wire/message-sizes.ts";
 
 /** The `Random` implementation for production, backed by `Math.random`. */
 const systemRandom: Random = Object.freeze({ next: () => Math.random() });

@@ -1,12 +1,15 @@
-import type { BackupScheduler } from "@d-engine/backup/internal";
-import type { Logger } from "@d-engine/core";
-import type { KvNode, LeaseFeed, Member } from "@d-engine/node";
-import type { LogCounters, OwnedDirectory } from "@d-engine/storage/internal";
-import type { Attempts } from "./auth/attempts.js";
-import type { DiskSpace } from "./disk-space.js";
-import type { PeerTransport } from "./peers/peer-transport.js";
-import type { NodeSecurity } from "./security/node-security.js";
-import type { NodePorts } from "./wire/node-ports.js";
+import type { Logger } from "../../base/ports/logger.ts";
+import type { LogCounters } from "../../store/storage/log/log-counters.ts";
+import type { OwnedDirectory } from "../../store/storage/node/owned-directory.ts";
+import type { BackupScheduler } from "../backup/upload/backup-scheduler.ts";
+import type { LeaseFeed } from "../node/driver/reads/lease-feed.ts";
+import type { KvNode } from "../node/kv-node/kv-node.ts";
+import type { Member } from "../node/members/start-member.ts";
+import type { Attempts } from "./auth/attempts.ts";
+import type { DiskSpace } from "./disk-space.ts";
+import type { PeerTransport } from "./peers/peer-transport.ts";
+import type { NodeSecurity } from "./security/node-security.ts";
+import type { NodePorts } from "./wire/node-ports.ts";
 
 /** A running key-value node and its components. */
 export interface StartedKvNode {

@@ -2,8 +2,8 @@ import { once } from "node:events";
 import fs from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { scratch } from "../../test/scratch.js";
-import { type Call, CallThread } from "./call-thread.js";
+import { scratch } from "../../../test/platform/scratch.ts";
+import { type Call, CallThread } from "./call-thread.ts";
 
 /** Starts a real thread, and resolves once it takes calls. */
 async function startThread() {

@@ -4,8 +4,9 @@ import {
   receiveMessageOnPort,
   Worker,
 } from "node:worker_threads";
-import { invariant, realTime } from "@d-engine/core";
-import type { DiskSpeed } from "./disk-speed.js";
+import { invariant } from "../../base/invariant.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { DiskSpeed } from "./disk-speed.ts";
 import {
   type ModuleName,
   type Request,
@@ -14,7 +15,7 @@ import {
   type Task,
   type ThreadData,
   threadSource,
-} from "./thread-program.js";
+} from "./thread-program.ts";
 
 /**
  * `log` calls have a thread to themselves if there are two. A start does not block

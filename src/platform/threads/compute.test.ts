@@ -1,7 +1,7 @@
 import { scryptSync } from "node:crypto";
 import { deflateSync, gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { decompress, scrypt } from "./compute.js";
+import { decompress, scrypt } from "./compute.ts";
 
 it("derives the key of crypto.scrypt from views of larger buffers", async () => {
   const [password, salt] = [Buffer.from("..password").subarray(2), Buffer.from("salt")];

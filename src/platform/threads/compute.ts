@@ -1,7 +1,7 @@
 import crypto from "node:crypto";
 import zlib from "node:zlib";
-import type { Call } from "./call-thread.js";
-import { callAsync, ThreadPool } from "./thread-pool.js";
+import type { Call } from "./call-thread.ts";
+import { callAsync, ThreadPool } from "./thread-pool.ts";
 
 /** Separate from the threads for files, so that a login never delays a write. */
 const pool = new ThreadPool({

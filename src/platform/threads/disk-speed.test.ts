@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { DiskSpeed } from "./disk-speed.js";
+import { DiskSpeed } from "./disk-speed.ts";
 
 function after(speed: DiskSpeed, writes: number, tookMs: number, nowMs = 0): boolean {
   for (let at = 0; at < writes; at++) speed.wrote(tookMs, nowMs);

@@ -1,10 +1,10 @@
 import fs from "node:fs";
 import { join } from "node:path";
-import { realTime } from "@d-engine/core";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { ManualClock } from "../../../storage/src/testing/manual-clock.js";
-import { scratch } from "../../test/scratch.js";
-import { DiskSpeed } from "./disk-speed.js";
+import { scratch } from "../../../test/platform/scratch.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import { ManualClock } from "../../store/storage/testing/manual-clock.ts";
+import { DiskSpeed } from "./disk-speed.ts";
 // The query gives this file a module of its own, without the servers and threads of other tests.
 import {
   blockingWrites,

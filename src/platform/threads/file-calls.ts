@@ -1,9 +1,9 @@
 import fs from "node:fs";
-import { realTime } from "@d-engine/core";
-import type { Call, Priority } from "./call-thread.js";
-import type { DiskSpeed } from "./disk-speed.js";
-import { filesSync } from "./files-sync.js";
-import { callAsync, isNode, ThreadPool } from "./thread-pool.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { Call, Priority } from "./call-thread.ts";
+import type { DiskSpeed } from "./disk-speed.ts";
+import { filesSync } from "./files-sync.ts";
+import { callAsync, isNode, ThreadPool } from "./thread-pool.ts";
 
 /*
  * Decides where a file call runs (rule: own-threads). A call that may wait for the disk goes to a thread

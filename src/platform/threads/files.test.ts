@@ -1,8 +1,8 @@
 import fs from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { scratch } from "../../test/scratch.js";
-import { descriptors, files } from "./files.js";
+import { scratch } from "../../../test/platform/scratch.ts";
+import { descriptors, files } from "./files.ts";
 
 it("removes a folder only with recursive, and force forgives only a missing path", async () => {
   const folder = await files.mkdtemp(join(scratch(), "a"));

@@ -1,9 +1,9 @@
 import fs, { type Stats } from "node:fs";
 import { isMainThread } from "node:worker_threads";
-import { errnoOf } from "@d-engine/core";
-import { type Priority, TRANSFER_BYTES_MAX } from "./call-thread.js";
-import { diskCall, quickCall } from "./file-calls.js";
-import { filesSync } from "./files-sync.js";
+import { errnoOf } from "../../base/errno.ts";
+import { type Priority, TRANSFER_BYTES_MAX } from "./call-thread.ts";
+import { diskCall, quickCall } from "./file-calls.ts";
+import { filesSync } from "./files-sync.ts";
 
 /** A small file, or a directory, that is open for reading. */
 export interface SmallFile {

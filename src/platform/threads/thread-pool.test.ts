@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { ManualClock } from "../../../storage/src/testing/manual-clock.js";
-import type { Call, CallThread, Priority, ThreadListener } from "./call-thread.js";
-import { callAsync, GRACE_MS, SWEEP_INTERVAL_MS, ThreadPool } from "./thread-pool.js";
+import { ManualClock } from "../../store/storage/testing/manual-clock.ts";
+import type { Call, CallThread, Priority, ThreadListener } from "./call-thread.ts";
+import { callAsync, GRACE_MS, SWEEP_INTERVAL_MS, ThreadPool } from "./thread-pool.ts";
 
 /** A thread that starts and finishes its calls when the test says so. */
 class ManualThread {

@@ -1,6 +1,7 @@
-import { realTime, type Timer } from "@d-engine/core";
-import { type Call, CallThread, type ThreadListener } from "./call-thread.js";
-import type { Task } from "./thread-program.js";
+import type { Timer } from "../../base/ports/clock.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import { type Call, CallThread, type ThreadListener } from "./call-thread.ts";
+import type { Task } from "./thread-program.ts";
 
 export interface ThreadPoolSetup {
   /** For each thread after the first, how long calls must have been waiting before that thread starts. */

@@ -1,6 +1,6 @@
-import { errnoOf } from "@d-engine/core";
-import type { FileTimes } from "../platform.js";
-import { filesSync } from "../threads/files-sync.js";
+import { errnoOf } from "../../base/errno.ts";
+import type { FileTimes } from "../platform.ts";
+import { filesSync } from "../threads/files-sync.ts";
 
 /** With `statx`, these have no birth time at all, or have changed since they were created. */
 const references = ["/proc", "/", "/dev"];

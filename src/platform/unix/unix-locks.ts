@@ -1,9 +1,10 @@
 import { spawn } from "node:child_process";
 import { closeSync, constants } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { errnoOf, realTime } from "@d-engine/core";
-import type { KernelLock, LockTarget } from "../platform.js";
-import { descriptors } from "../threads/files.js";
+import { errnoOf } from "../../base/errno.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { KernelLock, LockTarget } from "../platform.ts";
+import { descriptors } from "../threads/files.ts";
 
 /*
  * Kernel locks on the data directory itself, which hold even if files are deleted or the holder

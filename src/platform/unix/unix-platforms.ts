@@ -1,9 +1,9 @@
 import { constants } from "node:fs";
 import * as net from "node:net";
-import type { Platform } from "../platform.js";
-import { descriptors } from "../threads/files.js";
-import { isBirthTimeSubstituted } from "./birth-time.js";
-import { lockOnBsd, lockOnLinux, lockOnUnix } from "./unix-locks.js";
+import type { Platform } from "../platform.ts";
+import { descriptors } from "../threads/files.ts";
+import { isBirthTimeSubstituted } from "./birth-time.ts";
+import { lockOnBsd, lockOnLinux, lockOnUnix } from "./unix-locks.ts";
 
 /** A Unix about which nothing more is known. */
 export const unix: Platform = {

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
-import { isWine } from "../../../../tools/checks/platforms/skips.js";
-import { replacedFolderOf } from "./build-folder.js";
+import { isWine } from "../../../tools/checks/platforms/skips.ts";
+import { replacedFolderOf } from "./build-folder.ts";
 
 const project = realpathSync(mkdtempSync(join(tmpdir(), "project-")));
 writeFileSync(join(project, "package.json"), "{}");

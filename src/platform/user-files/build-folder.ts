@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { filesSync } from "../threads/files-sync.js";
+import { filesSync } from "../threads/files-sync.ts";
 
 /** Only frameworks use these names. */
 const frameworkFolder = /^\.(?:next|svelte-kit|nuxt|output|nitro|astro|vinxi)$/;

@@ -1,6 +1,6 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
-import type { FileFormat, Refuse } from "./user-file.js";
-import { userPem } from "./user-text.js";
+import type { FileFormat, Refuse } from "./user-file.ts";
+import { userPem } from "./user-text.ts";
 
 /** A bundle of all public CAs has about 200 KiB. */
 const bytesMax = 16 * 1024 * 1024;

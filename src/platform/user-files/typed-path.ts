@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join, resolve, sep } from "node:path";
 import { unescape as decodeUrl } from "node:querystring";
-import { EngineError } from "@d-engine/core";
-import { replacedFolderOf } from "./build-folder.js";
+import { EngineError } from "../../base/errors.ts";
+import { replacedFolderOf } from "./build-folder.ts";
 
 /** Why a value cannot be what its user has meant. Neither text quotes it, or has a semicolon. */
 export interface Mistake {

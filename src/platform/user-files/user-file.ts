@@ -1,9 +1,10 @@
 import { closeSync, createReadStream, openSync, readSync } from "node:fs";
 import { buffer } from "node:stream/consumers";
-import { EngineError, errnoOf } from "@d-engine/core";
-import { filesSync } from "../threads/files-sync.js";
-import { pathMistake } from "./typed-path.js";
-import { NotTextError } from "./user-text.js";
+import { errnoOf } from "../../base/errno.ts";
+import { EngineError } from "../../base/errors.ts";
+import { filesSync } from "../threads/files-sync.ts";
+import { pathMistake } from "./typed-path.ts";
+import { NotTextError } from "./user-text.ts";
 
 /** A kind of file that users give us, such as a configuration or a key. */
 export interface FileFormat<T> {

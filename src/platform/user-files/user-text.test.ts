@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { strangeCharacter, userPem, userSecret, userText } from "./user-text.js";
+import { strangeCharacter, userPem, userSecret, userText } from "./user-text.ts";
 
 const text = 'a = 1\nb = "ü 𝄞"\n';
 

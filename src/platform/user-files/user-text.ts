@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 
 /**
  * Decodes a user-written text file: UTF-8, or UTF-16 with a byte order mark as written by Windows

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { BUSY_WAIT_MS_MAX, busyFileRetries, whenFree, whenFreeSync } from "./busy-files.js";
+import { BUSY_WAIT_MS_MAX, busyFileRetries, whenFree, whenFreeSync } from "./busy-files.ts";
 
 /** Returns an operation that fails with `code` the first `failures` times. */
 function failing(code: string, failures: number) {

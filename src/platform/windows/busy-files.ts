@@ -1,4 +1,6 @@
-import { backoffMs, errnoOf, realTime } from "@d-engine/core";
+import { errnoOf } from "../../base/errno.ts";
+import { backoffMs } from "../../base/timing/backoff.ts";
+import { realTime } from "../../base/timing/real-time.ts";
 
 /*
  * Virus scanners, indexers and backup programs open files for a moment. Meanwhile Windows refuses to

@@ -1,6 +1,6 @@
-import { errnoOf } from "@d-engine/core";
-import { descriptors } from "../threads/files.js";
-import { whenFree } from "./busy-files.js";
+import { errnoOf } from "../../base/errno.ts";
+import { descriptors } from "../threads/files.ts";
+import { whenFree } from "./busy-files.ts";
 
 /** libuv's `UV_FS_O_EXLOCK`. Node.js passes it on, but has no constant for it. */
 const unshared = 0x1000_0000;

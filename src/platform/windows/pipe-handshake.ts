@@ -1,6 +1,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { Socket } from "node:net";
-import { errnoOf, realTime } from "@d-engine/core";
+import { errnoOf } from "../../base/errno.ts";
+import { realTime } from "../../base/timing/real-time.ts";
 
 /*
  * Both ends of a pipe prove that they know a secret, without revealing it:

@@ -1,13 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { closeSync, constants, openSync, writeFileSync } from "node:fs";
 import { Server, type Socket } from "node:net";
-import { errnoOf, realTime } from "@d-engine/core";
-import type { LocalNet } from "../platform.js";
-import { files } from "../threads/files.js";
-import { filesSync } from "../threads/files-sync.js";
-import { whenFree } from "./busy-files.js";
-import { openUnshared } from "./open-unshared.js";
-import { Admissions, GuardedSocket, systemError } from "./pipe-handshake.js";
+import { errnoOf } from "../../base/errno.ts";
+import { realTime } from "../../base/timing/real-time.ts";
+import type { LocalNet } from "../platform.ts";
+import { files } from "../threads/files.ts";
+import { filesSync } from "../threads/files-sync.ts";
+import { whenFree } from "./busy-files.ts";
+import { openUnshared } from "./open-unshared.ts";
+import { Admissions, GuardedSocket, systemError } from "./pipe-handshake.ts";
 
 /*
  * Node.js has no Unix sockets on Windows, so this builds their like from a named pipe and a file.

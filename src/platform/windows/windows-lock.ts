@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import { closeSync, constants, unlinkSync } from "node:fs";
 import { createServer, type Server } from "node:net";
-import { errnoOf } from "@d-engine/core";
-import type { KernelLock, LockTarget } from "../platform.js";
-import { files } from "../threads/files.js";
-import { openUnshared } from "./open-unshared.js";
+import { errnoOf } from "../../base/errno.ts";
+import type { KernelLock, LockTarget } from "../platform.ts";
+import { files } from "../threads/files.ts";
+import { openUnshared } from "./open-unshared.ts";
 
 /**
  * Keeps `lock/owner` open without sharing. That lock belongs to the file, however its path is

@@ -1,10 +1,10 @@
 import { constants } from "node:fs";
-import { errnoOf } from "@d-engine/core";
-import type { Platform } from "../platform.js";
-import { descriptors } from "../threads/files.js";
-import { whenFree, whenFreeSync } from "./busy-files.js";
-import { socketFiles } from "./socket-files.js";
-import { lockOnWindows } from "./windows-lock.js";
+import { errnoOf } from "../../base/errno.ts";
+import type { Platform } from "../platform.ts";
+import { descriptors } from "../threads/files.ts";
+import { whenFree, whenFreeSync } from "./busy-files.ts";
+import { socketFiles } from "./socket-files.ts";
+import { lockOnWindows } from "./windows-lock.ts";
 
 export const windows: Platform = {
   dataSyncFlag: undefined,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { DrivenNode } from "../../test/support/driven-node.js";
-import { appendEntries, inTerm, requestVote } from "../../test/support/messages.js";
+import { DrivenNode } from "../../../test/raft/support/driven-node.ts";
+import { appendEntries, inTerm, requestVote } from "../../../test/raft/support/messages.ts";
 
 /** Returns a node that has run long enough since startup to grant votes. */
 function freeNode(): DrivenNode {

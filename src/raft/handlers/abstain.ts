@@ -1,6 +1,6 @@
-import type { Term } from "../ids.js";
-import type { RaftState } from "../state.js";
-import { adoptTerm } from "../transitions.js";
+import type { Term } from "../../base/ids.ts";
+import type { RaftState } from "../state.ts";
+import { adoptTerm } from "../transitions.ts";
 
 /** Withholds this node's vote in `term` by voting for itself, unless it has already voted. */
 export function onAbstain(node: RaftState, term: Term): void {

@@ -1,6 +1,6 @@
-import type { RequestId } from "../ids.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
+import type { RequestId } from "../../base/ids.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
 
 /**
  * Returns the leader state if this node can accept proposals. Otherwise refuses the request,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader } from "../../test/support/driven-node.js";
+import { arrangeLeader } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   conflict,
@@ -7,7 +7,7 @@ import {
   inTerm,
   matched,
   noop,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 describe("onAppendEntriesResponse", () => {
   it("does not count a rejection from an earlier term as a response to the current heartbeat round", () => {

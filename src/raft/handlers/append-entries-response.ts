@@ -1,13 +1,13 @@
-import type { LogIndex, NodeId } from "../ids.js";
-import { advanceMembership } from "../membership/lead-membership.js";
-import type { AppendEntriesResponse, AppendResult } from "../message.js";
-import type { Progress } from "../progress/progress.js";
-import { commitByCount, probeLogEnd, replicateTo, resendSnapshot } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import { adoptTerm } from "../transitions.js";
-import { confirmReads, unparkReads } from "./read.js";
-import { offerLeadership } from "./transfer.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import { advanceMembership } from "../membership/lead-membership.ts";
+import type { AppendEntriesResponse, AppendResult } from "../message.ts";
+import type { Progress } from "../progress/progress.ts";
+import { commitByCount, probeLogEnd, replicateTo, resendSnapshot } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import { adoptTerm } from "../transitions.ts";
+import { confirmReads, unparkReads } from "./read.ts";
+import { offerLeadership } from "./transfer.ts";
 
 /** Handles a peer's response to AppendEntries (Raft §5.3; Figure 2, rules for leaders). */
 export function onAppendEntriesResponse(

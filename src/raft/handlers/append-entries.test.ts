@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../../test/support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -10,8 +10,8 @@ import {
   inTerm,
   matched,
   type Position,
-} from "../../test/support/messages.js";
-import { InvariantViolation } from "../invariant.js";
+} from "../../../test/raft/support/messages.ts";
+import { InvariantViolation } from "../../base/invariant.ts";
 
 const followerOf = (arranged: object): DrivenNode =>
   new DrivenNode({ id: 1, voters: [1, 2, 3], ...arranged });

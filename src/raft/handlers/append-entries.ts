@@ -1,10 +1,10 @@
-import type { Entry } from "../entry.js";
-import type { LogId, LogIndex, NodeId, Term } from "../ids.js";
-import { invariant } from "../invariant.js";
-import { followConfiguration } from "../membership/follow-configuration.js";
-import type { AppendEntries, AppendResult } from "../message.js";
-import type { RaftState } from "../state.js";
-import { followSender, isRival } from "./follow-sender.js";
+import type { LogId, LogIndex, NodeId, Term } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Entry } from "../entry.ts";
+import { followConfiguration } from "../membership/follow-configuration.ts";
+import type { AppendEntries, AppendResult } from "../message.ts";
+import type { RaftState } from "../state.ts";
+import { followSender, isRival } from "./follow-sender.ts";
 
 /**
  * Handles an AppendEntries request (Raft §5.3; Figure 2, receiver rules 1-5). Existing entries are

@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, configurationOf, DrivenNode } from "../../test/support/driven-node.js";
+import {
+  arrangeLeader,
+  configurationOf,
+  DrivenNode,
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -7,7 +11,7 @@ import {
   entries,
   logId,
   matched,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 describe("onApplied", () => {
   it.each([

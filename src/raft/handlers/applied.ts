@@ -1,6 +1,6 @@
-import type { LogIndex } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { RaftState } from "../state.js";
+import type { LogIndex } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { RaftState } from "../state.ts";
 
 /** Records the applied index, so older entries can be evicted from memory (rule: log-retention). */
 export function onApplied(node: RaftState, upTo: LogIndex): void {

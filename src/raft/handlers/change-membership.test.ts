@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../../test/support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   change,
@@ -7,8 +7,8 @@ import {
   id,
   inTerm,
   matched,
-} from "../../test/support/messages.js";
-import type { Effects } from "../effects.js";
+} from "../../../test/raft/support/messages.ts";
+import type { Effects } from "../effects.ts";
 
 function answer(leader: DrivenNode, from: number, index: number, round = 1): Effects {
   return leader.receive(from, appendAnswer({ term: 1, round, result: matched([1, index]) }));

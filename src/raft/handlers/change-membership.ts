@@ -1,11 +1,11 @@
-import type { MembershipChange } from "../entry.js";
-import type { LogIndex, NodeId, RequestId } from "../ids.js";
-import { changeConfiguration } from "../membership/change-configuration.js";
-import { ownerProblem, problemOf } from "../membership/check-change.js";
-import { appendChange } from "../membership/lead-membership.js";
-import { lagOf, riskOf } from "../membership/readiness.js";
-import type { RaftState } from "../state.js";
-import { acceptingLeader } from "./accepting-leader.js";
+import type { LogIndex, NodeId, RequestId } from "../../base/ids.ts";
+import type { MembershipChange } from "../entry.ts";
+import { changeConfiguration } from "../membership/change-configuration.ts";
+import { ownerProblem, problemOf } from "../membership/check-change.ts";
+import { appendChange } from "../membership/lead-membership.ts";
+import { lagOf, riskOf } from "../membership/readiness.ts";
+import type { RaftState } from "../state.ts";
+import { acceptingLeader } from "./accepting-leader.ts";
 
 /**
  * Proposes a membership change (thesis §4). Only one may be pending, and none before this leader's

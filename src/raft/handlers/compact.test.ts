@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, configurationOf, DrivenNode } from "../../test/support/driven-node.js";
+import {
+  arrangeLeader,
+  configurationOf,
+  DrivenNode,
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -10,7 +14,7 @@ import {
   logId,
   matched,
   type Position,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 function compact(node: DrivenNode, base: Position) {
   return node.step({ kind: "compact", base: logId(base) });

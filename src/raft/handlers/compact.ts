@@ -1,6 +1,6 @@
-import type { LogId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { RaftState } from "../state.js";
+import type { LogId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { RaftState } from "../state.ts";
 
 /**
  * Drops entries up to `base`, which a durable snapshot covers (§7). They count as durable even if

@@ -1,7 +1,7 @@
-import type { NodeId, Term } from "../ids.js";
-import type { RaftState } from "../state.js";
-import { becomeFollower, hearLeader } from "../transitions.js";
-import { settleTransfer } from "./transfer.js";
+import type { NodeId, Term } from "../../base/ids.ts";
+import type { RaftState } from "../state.ts";
+import { becomeFollower, hearLeader } from "../transitions.ts";
+import { settleTransfer } from "./transfer.ts";
 
 /** Follows the sender, which leads the current or a later term (rule: election-stability). */
 export function followSender(node: RaftState, from: NodeId, term: Term): void {

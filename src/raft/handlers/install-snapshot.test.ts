@@ -5,7 +5,7 @@ import {
   arrangeLeader,
   configurationOf,
   DrivenNode,
-} from "../../test/support/driven-node.js";
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -25,8 +25,8 @@ import {
   requestVote,
   voteAnswer,
   wantsChunk,
-} from "../../test/support/messages.js";
-import type { Effects } from "../effects.js";
+} from "../../../test/raft/support/messages.ts";
+import type { Effects } from "../effects.ts";
 
 /** A follower that has heard from node 2, the leader of its term. */
 function arrangeFollower(arranged: Arranged = {}): DrivenNode {

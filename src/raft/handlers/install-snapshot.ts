@@ -1,11 +1,11 @@
-import type { LogId, NodeId, RequestId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import { followConfiguration } from "../membership/follow-configuration.js";
-import type { InstallSnapshot, InstallSnapshotResponse } from "../message.js";
-import type { RaftState } from "../state.js";
-import { adoptTerm } from "../transitions.js";
-import { followSender, isRival } from "./follow-sender.js";
+import type { LogId, NodeId, RequestId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import { followConfiguration } from "../membership/follow-configuration.ts";
+import type { InstallSnapshot, InstallSnapshotResponse } from "../message.ts";
+import type { RaftState } from "../state.ts";
+import { adoptTerm } from "../transitions.ts";
+import { followSender, isRival } from "./follow-sender.ts";
 
 /**
  * Handles snapshot chunks from the leader (paper §7), which count as leader contact. The driver

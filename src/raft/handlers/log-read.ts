@@ -1,7 +1,7 @@
-import type { Entry } from "../entry.js";
-import type { LogId, LogIndex, NodeId } from "../ids.js";
-import { replicateTo, sendEntries } from "../replication.js";
-import type { RaftState } from "../state.js";
+import type { LogId, LogIndex, NodeId } from "../../base/ids.ts";
+import type { Entry } from "../entry.ts";
+import { replicateTo, sendEntries } from "../replication.ts";
+import type { RaftState } from "../state.ts";
 
 /**
  * Sends entries that were read from disk to a lagging peer. If the read failed, the peer's next

@@ -1,9 +1,9 @@
-import type { BatchId } from "../ids.js";
-import { advanceMembership } from "../membership/lead-membership.js";
-import { commitByCount } from "../replication.js";
-import type { RaftState } from "../state.js";
-import { confirmReads, unparkReads } from "./read.js";
-import { countVote } from "./vote-responses.js";
+import type { BatchId } from "../../base/ids.ts";
+import { advanceMembership } from "../membership/lead-membership.ts";
+import { commitByCount } from "../replication.ts";
+import type { RaftState } from "../state.ts";
+import { confirmReads, unparkReads } from "./read.ts";
+import { countVote } from "./vote-responses.ts";
 
 /** All batches up to `batch` are durable, so our own vote and entries count toward a quorum. */
 export function onPersisted(node: RaftState, batch: BatchId): void {

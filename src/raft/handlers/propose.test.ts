@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../../test/support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -8,7 +8,7 @@ import {
   entry,
   id,
   matched,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 describe("onPropose", () => {
   it("appends, returns the index, and replicates before the local write is durable (thesis §10.2.1)", () => {

@@ -1,8 +1,8 @@
-import { type Entry, entryBytes } from "../entry.js";
-import type { LogIndex, RequestId } from "../ids.js";
-import { replicateToAll } from "../replication.js";
-import type { RaftState } from "../state.js";
-import { acceptingLeader } from "./accepting-leader.js";
+import type { LogIndex, RequestId } from "../../base/ids.ts";
+import { type Entry, entryBytes } from "../entry.ts";
+import { replicateToAll } from "../replication.ts";
+import type { RaftState } from "../state.ts";
+import { acceptingLeader } from "./accepting-leader.ts";
 
 /**
  * Appends commands to the leader's log and replicates them immediately, so the local and remote

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../../test/support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -8,7 +8,7 @@ import {
   inTerm,
   matched,
   requestVote,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 function acknowledge(leader: DrivenNode, from: number, round: number, index = 1) {
   return leader.receive(from, appendAnswer({ term: 1, round, result: matched([1, index]) }));

@@ -1,11 +1,11 @@
-import type { NodeId, RequestId } from "../ids.js";
-import type { ReadIndex, ReadIndexResponse } from "../message.js";
-import { quorumValue, quorumVote } from "../quorum/voter-sets.js";
-import type { ReadOrigin } from "../reads/read-queue.js";
-import { beginFollowingRound } from "../reads/read-rounds.js";
-import { beginRound, sendCommitTo } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
+import type { NodeId, RequestId } from "../../base/ids.ts";
+import type { ReadIndex, ReadIndexResponse } from "../message.ts";
+import { quorumValue, quorumVote } from "../quorum/voter-sets.ts";
+import type { ReadOrigin } from "../reads/read-queue.ts";
+import { beginFollowingRound } from "../reads/read-rounds.ts";
+import { beginRound, sendCommitTo } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
 
 /** Finds the index that a linearizable read must wait for (thesis §6.4). */
 export function onRead(node: RaftState, requestId: RequestId): void {

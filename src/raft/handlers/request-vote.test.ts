@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { arrangeCandidate, arrangeLeader, DrivenNode } from "../../test/support/driven-node.js";
+import {
+  arrangeCandidate,
+  arrangeLeader,
+  DrivenNode,
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -12,7 +16,7 @@ import {
   preVoteAnswer,
   requestVote,
   voteAnswer,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 /** A follower in term 3 that has not heard from a leader for a long time. */
 function idleFollower(arranged = {}): DrivenNode {

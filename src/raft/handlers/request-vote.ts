@@ -1,9 +1,9 @@
-import { compareLogIds, type NodeId } from "../ids.js";
-import type { PreVote, RequestVote } from "../message.js";
-import { quorumValue } from "../quorum/voter-sets.js";
-import type { CandidateRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import { adoptTerm, becomeFollower } from "../transitions.js";
+import { compareLogIds, type NodeId } from "../../base/ids.ts";
+import type { PreVote, RequestVote } from "../message.ts";
+import { quorumValue } from "../quorum/voter-sets.ts";
+import type { CandidateRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import { adoptTerm, becomeFollower } from "../transitions.ts";
 
 /**
  * Handles a vote request (Raft §5.2, §5.4.1; thesis §4.2.3 for leader stickiness). A vote is sent

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, type DrivenNode } from "../../test/support/driven-node.js";
+import { arrangeLeader, type DrivenNode } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   conflict,
@@ -7,7 +7,7 @@ import {
   logId,
   matched,
   type Position,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 /** A term 2 leader whose log is (1, 6), (1, 7) and its noop. Peer 2 needs compacted entries. */
 function arrangeSending(): DrivenNode {

@@ -1,6 +1,6 @@
-import type { LogId, LogIndex, NodeId } from "../ids.js";
-import { replicateTo } from "../replication.js";
-import type { RaftState } from "../state.js";
+import type { LogId, LogIndex, NodeId } from "../../base/ids.ts";
+import { replicateTo } from "../replication.ts";
+import type { RaftState } from "../state.ts";
 
 /**
  * Handles the end of a snapshot transfer. On success, probes the peer after the snapshot; if our

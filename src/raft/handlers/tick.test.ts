@@ -4,7 +4,7 @@ import {
   arrangeLeader,
   DrivenNode,
   setupOf,
-} from "../../test/support/driven-node.js";
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -14,8 +14,8 @@ import {
   entries,
   matched,
   requestVote,
-} from "../../test/support/messages.js";
-import { RaftNode } from "../raft-node.js";
+} from "../../../test/raft/support/messages.ts";
+import { RaftNode } from "../raft-node.ts";
 
 describe("onTick", () => {
   it.each([

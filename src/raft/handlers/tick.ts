@@ -1,14 +1,14 @@
-import type { RoleChangeCause } from "../effects.js";
-import { assertNever } from "../invariant.js";
-import { advanceMembership, promoteLearners } from "../membership/lead-membership.js";
-import { allVoters } from "../quorum/voter-sets.js";
-import { awaitsNarrowRound } from "../reads/read-rounds.js";
-import { beginRound, broadcastCommit } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import { heardByQuorumMs } from "../tick-due.js";
-import { becomeFollower, becomePreCandidate, listed } from "../transitions.js";
-import { expireTransfer } from "./transfer.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { RoleChangeCause } from "../effects.ts";
+import { advanceMembership, promoteLearners } from "../membership/lead-membership.ts";
+import { allVoters } from "../quorum/voter-sets.ts";
+import { awaitsNarrowRound } from "../reads/read-rounds.ts";
+import { beginRound, broadcastCommit } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import { heardByQuorumMs } from "../tick-due.ts";
+import { becomeFollower, becomePreCandidate, listed } from "../transitions.ts";
+import { expireTransfer } from "./transfer.ts";
 
 /** Runs time-based work: elections, heartbeats, check-quorum and request timeouts. */
 export function onTick(node: RaftState): void {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../../test/support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -9,7 +9,7 @@ import {
   logId,
   matched,
   requestVote,
-} from "../../test/support/messages.js";
+} from "../../../test/raft/support/messages.ts";
 
 /** A term 1 leader whose follower 2 is up to date. */
 function leaderWithReadyTarget(): DrivenNode {

@@ -1,11 +1,11 @@
-import type { NodeId, RequestId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { TimeoutNow } from "../message.js";
-import { isVoter } from "../quorum/voter-sets.js";
-import { replicateTo } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import { becomeCandidate, becomeFollower } from "../transitions.js";
+import type { NodeId, RequestId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { TimeoutNow } from "../message.ts";
+import { isVoter } from "../quorum/voter-sets.ts";
+import { replicateTo } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import { becomeCandidate, becomeFollower } from "../transitions.ts";
 
 /**
  * Transfers leadership to another voter (thesis §3.10): stops accepting proposals, brings the

@@ -1,5 +1,5 @@
-import type { NodeId } from "../ids.js";
-import type { RaftState } from "../state.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { RaftState } from "../state.ts";
 
 /**
  * In-flight entries may or may not have reached the peer. Probing at the same index makes a

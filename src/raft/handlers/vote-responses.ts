@@ -1,15 +1,15 @@
-import type { NodeId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { PreVoteResponse, RequestVoteResponse } from "../message.js";
-import { quorumVote } from "../quorum/voter-sets.js";
-import type { RaftState } from "../state.js";
+import type { NodeId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { PreVoteResponse, RequestVoteResponse } from "../message.ts";
+import { quorumVote } from "../quorum/voter-sets.ts";
+import type { RaftState } from "../state.ts";
 import {
   adoptTerm,
   becomeCandidate,
   becomeFollower,
   becomeLeader,
   listed,
-} from "../transitions.js";
+} from "../transitions.ts";
 
 export function onRequestVoteResponse(
   node: RaftState,

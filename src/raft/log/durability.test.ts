@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { at, batch } from "../../test/support/messages.js";
-import { Durability } from "./durability.js";
+import { at, batch } from "../../../test/raft/support/messages.ts";
+import { Durability } from "./durability.ts";
 
 describe("Durability", () => {
   it("advances the durable index when a batch is acknowledged", () => {

@@ -1,5 +1,5 @@
-import type { BatchId, LogIndex } from "../ids.js";
-import { invariant } from "../invariant.js";
+import type { BatchId, LogIndex } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
 
 /**
  * Tracks how much of the local log is durable. Writes are acknowledged by batch number rather than

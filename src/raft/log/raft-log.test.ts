@@ -1,9 +1,16 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { termRunsOf } from "../../test/support/driven-node.js";
-import { at, entries, entry, inTerm, logId, type Position } from "../../test/support/messages.js";
-import { type Entry, entryBytes } from "../entry.js";
-import { RaftLog } from "./raft-log.js";
+import { termRunsOf } from "../../../test/raft/support/driven-node.ts";
+import {
+  at,
+  entries,
+  entry,
+  inTerm,
+  logId,
+  type Position,
+} from "../../../test/raft/support/messages.ts";
+import { type Entry, entryBytes } from "../entry.ts";
+import { RaftLog } from "./raft-log.ts";
 
 /** A log after `base` with the given terms, of which the last `cached` entries are in memory. */
 function logOf(

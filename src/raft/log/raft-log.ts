@@ -1,7 +1,7 @@
-import { type Entry, entryBytes } from "../entry.js";
-import type { LogId, LogIndex, Term } from "../ids.js";
-import { invariant } from "../invariant.js";
-import { TermRuns } from "./term-runs.js";
+import type { LogId, LogIndex, Term } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import { type Entry, entryBytes } from "../entry.ts";
+import { TermRuns } from "./term-runs.ts";
 
 /** The log as recovered at startup. */
 export interface RaftLogSetup {

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { at, inTerm, logId, type Position } from "../../test/support/messages.js";
-import { TermRuns } from "./term-runs.js";
+import { at, inTerm, logId, type Position } from "../../../test/raft/support/messages.ts";
+import { TermRuns } from "./term-runs.ts";
 
 function runsOf(terms: readonly number[], first = 1): TermRuns {
   const runs = new TermRuns([]);

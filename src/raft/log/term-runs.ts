@@ -1,5 +1,5 @@
-import type { LogId, LogIndex, Term } from "../ids.js";
-import { invariant } from "../invariant.js";
+import type { LogId, LogIndex, Term } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
 
 /**
  * Stores the term of every retained entry as one record per run of equal terms. A million entries

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { configurationOf } from "../../test/support/driven-node.js";
-import { at, change, inTerm, logId } from "../../test/support/messages.js";
-import { voterSetsOf } from "../quorum/voter-sets.js";
-import { quorumsMeet } from "../testing/quorums-meet.js";
-import { changeConfiguration } from "./change-configuration.js";
-import { problemOf } from "./check-change.js";
+import { configurationOf } from "../../../test/raft/support/driven-node.ts";
+import { at, change, inTerm, logId } from "../../../test/raft/support/messages.ts";
+import { voterSetsOf } from "../quorum/voter-sets.ts";
+import { quorumsMeet } from "../testing/quorums-meet.ts";
+import { changeConfiguration } from "./change-configuration.ts";
+import { problemOf } from "./check-change.ts";
 
 const before = configurationOf({ voters: [1, 2, 3], learners: [5, 6] });
 const entry = logId([2, 9]);

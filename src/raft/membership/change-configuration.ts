@@ -1,8 +1,8 @@
-import type { MembershipChange } from "../entry.js";
-import type { LogId, NodeId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import { problemOf } from "./check-change.js";
-import type { Member, MembershipConfiguration } from "./configuration.js";
+import type { LogId, NodeId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { MembershipChange } from "../entry.ts";
+import { problemOf } from "./check-change.ts";
+import type { Member, MembershipConfiguration } from "./configuration.ts";
 
 /**
  * Computes the configuration that results from a change. It is deterministic: the leader uses it to

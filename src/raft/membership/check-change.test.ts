@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { change, id, logId } from "../../test/support/messages.js";
-import type { MembershipChange, NodeStatus } from "../entry.js";
-import { problemOf } from "./check-change.js";
-import type { MembershipConfiguration } from "./configuration.js";
+import { change, id, logId } from "../../../test/raft/support/messages.ts";
+import type { MembershipChange, NodeStatus } from "../entry.ts";
+import { problemOf } from "./check-change.ts";
+import type { MembershipConfiguration } from "./configuration.ts";
 
 const members = (
   [

@@ -1,7 +1,7 @@
-import type { MembershipChange, NodeStatus } from "../entry.js";
-import type { NodeId } from "../ids.js";
-import { assertNever } from "../invariant.js";
-import type { Member, MembershipConfiguration } from "./configuration.js";
+import type { NodeId } from "../../base/ids.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { MembershipChange, NodeStatus } from "../entry.ts";
+import type { Member, MembershipConfiguration } from "./configuration.ts";
 
 /**
  * Returns a user-facing reason why the change is invalid in this configuration, or `undefined` if

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { configurationOf } from "../../test/support/driven-node.js";
-import { at, change, changeEntry, entry, noop } from "../../test/support/messages.js";
-import { ConfigurationLog } from "./configuration-log.js";
+import { configurationOf } from "../../../test/raft/support/driven-node.ts";
+import { at, change, changeEntry, entry, noop } from "../../../test/raft/support/messages.ts";
+import { ConfigurationLog } from "./configuration-log.ts";
 
 const base = configurationOf({ voters: [1, 2, 3] });
 

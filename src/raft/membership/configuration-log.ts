@@ -1,7 +1,7 @@
-import type { Entry } from "../entry.js";
-import type { LogIndex } from "../ids.js";
-import { changeConfiguration } from "./change-configuration.js";
-import type { MembershipConfiguration } from "./configuration.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { Entry } from "../entry.ts";
+import { changeConfiguration } from "./change-configuration.ts";
+import type { MembershipConfiguration } from "./configuration.ts";
 
 /**
  * The configurations in the retained log, in order. Each takes effect when it is appended and is

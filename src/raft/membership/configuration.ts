@@ -1,5 +1,5 @@
-import type { NodeStatus } from "../entry.js";
-import type { LogId, NodeId } from "../ids.js";
+import type { LogId, NodeId } from "../../base/ids.ts";
+import type { NodeStatus } from "../entry.ts";
 
 /** A member of a cluster configuration. */
 export interface Member {

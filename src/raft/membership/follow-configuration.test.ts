@@ -4,7 +4,7 @@ import {
   arrangeLeader,
   configurationOf,
   DrivenNode,
-} from "../../test/support/driven-node.js";
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -17,9 +17,9 @@ import {
   preVoteAnswer,
   requestVote,
   voteAnswer,
-} from "../../test/support/messages.js";
-import { InvariantViolation } from "../invariant.js";
-import type { MembershipConfiguration } from "./configuration.js";
+} from "../../../test/raft/support/messages.ts";
+import { InvariantViolation } from "../../base/invariant.ts";
+import type { MembershipConfiguration } from "./configuration.ts";
 
 const snapshotOf = (node: DrivenNode, index: number, configuration: MembershipConfiguration) =>
   node.step({

@@ -1,9 +1,9 @@
-import { Progress } from "../progress/progress.js";
-import { voterSetsOf } from "../quorum/voter-sets.js";
-import { beginRound } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import { adaptToMembership, peersOf } from "../transitions.js";
+import { Progress } from "../progress/progress.ts";
+import { voterSetsOf } from "../quorum/voter-sets.ts";
+import { beginRound } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import { adaptToMembership, peersOf } from "../transitions.ts";
 
 /**
  * Updates voters, role and progress to match the latest configuration in the log, committed or not

@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { type Arranged, arrangeLeader, type DrivenNode } from "../../test/support/driven-node.js";
+import {
+  type Arranged,
+  arrangeLeader,
+  type DrivenNode,
+} from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   at,
@@ -7,8 +11,8 @@ import {
   changeEntry,
   inTerm,
   matched,
-} from "../../test/support/messages.js";
-import type { Effects } from "../effects.js";
+} from "../../../test/raft/support/messages.ts";
+import type { Effects } from "../effects.ts";
 
 function answer(leader: DrivenNode, from: number, index: number, round = 1): Effects {
   const { term } = leader.status;

@@ -1,12 +1,12 @@
-import { type ConfigPayload, entryBytes, type MembershipChange } from "../entry.js";
-import { beginTransfer } from "../handlers/transfer.js";
-import type { LogIndex, NodeId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import { beginRound, replicateToAll } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import { followConfiguration } from "./follow-configuration.js";
-import { lagOf, silenceOf } from "./readiness.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import { type ConfigPayload, entryBytes, type MembershipChange } from "../entry.ts";
+import { beginTransfer } from "../handlers/transfer.ts";
+import { beginRound, replicateToAll } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import { followConfiguration } from "./follow-configuration.ts";
+import { lagOf, silenceOf } from "./readiness.ts";
 
 /** Appends a validated change, which takes effect immediately (paper §6). */
 export function appendChange(

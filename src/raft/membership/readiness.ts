@@ -1,8 +1,8 @@
-import type { NodeId } from "../ids.js";
-import { allVoters, quorumValue, voterSetsOf } from "../quorum/voter-sets.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
-import type { MembershipConfiguration } from "./configuration.js";
+import type { NodeId } from "../../base/ids.ts";
+import { allVoters, quorumValue, voterSetsOf } from "../quorum/voter-sets.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
+import type { MembershipConfiguration } from "./configuration.ts";
 
 /**
  * Returns why promoting this learner would stall writes, or `undefined` if it is ready. A learner

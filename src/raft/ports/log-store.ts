@@ -1,6 +1,6 @@
-import type { HardState } from "../effects.js";
-import type { Entry } from "../entry.js";
-import type { BatchId, LogId, LogIndex } from "../ids.js";
+import type { BatchId, LogId, LogIndex } from "../../base/ids.ts";
+import type { HardState } from "../effects.ts";
+import type { Entry } from "../entry.ts";
 
 /** One numbered persistence batch. */
 export interface LogWrite {

@@ -1,7 +1,7 @@
-import { EngineError } from "../errors.js";
-import type { LogId } from "../ids.js";
-import type { SnapshotFile } from "./snapshot-store.js";
-import type { StateRestoration, StateSnapshot } from "./state-machine.js";
+import { EngineError } from "../../base/errors.ts";
+import type { LogId } from "../../base/ids.ts";
+import type { SnapshotFile } from "./snapshot-store.ts";
+import type { StateRestoration, StateSnapshot } from "./state-machine.ts";
 
 /** Reads the immutable files that hold a state's pages. Files are numbered from 1. @internal */
 export interface PageSource {

@@ -1,5 +1,5 @@
-import type { LogId, LogIndex } from "../ids.js";
-import type { SnapshotLabel } from "../message.js";
+import type { LogId, LogIndex } from "../../base/ids.ts";
+import type { SnapshotLabel } from "../message.ts";
 
 /**
  * Stores a node's snapshots. A snapshot becomes durable atomically. After a crash, a partial

@@ -1,6 +1,6 @@
-import type { LogIndex } from "../ids.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import type { ChangedPages, PagedState } from "./page-store.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import type { ChangedPages, PagedState } from "./page-store.ts";
 
 /**
  * Returned by `StateMachine.apply`, if incremental apply is enabled, when it has done part of a

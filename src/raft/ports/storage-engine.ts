@@ -1,8 +1,8 @@
-import type { LogIndex, NodeId } from "../ids.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import type { LogStore } from "./log-store.js";
-import type { PageStore } from "./page-store.js";
-import type { SnapshotStore } from "./snapshot-store.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import type { LogStore } from "./log-store.ts";
+import type { PageStore } from "./page-store.ts";
+import type { SnapshotStore } from "./snapshot-store.ts";
 
 /** The identity of a data directory, written once when the directory is created. */
 export interface NodeIdentity {

@@ -1,6 +1,6 @@
-import type { LogIndex, NodeId } from "../ids.js";
-import type { Member } from "../membership/configuration.js";
-import type { Envelope, Message } from "../message.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { Member } from "../membership/configuration.ts";
+import type { Envelope, Message } from "../message.ts";
 
 /**
  * Carries messages between nodes on a best-effort basis: they may be lost, duplicated, or reordered

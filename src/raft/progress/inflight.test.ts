@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { at } from "../../test/support/messages.js";
-import { InflightWindow } from "./inflight.js";
+import { at } from "../../../test/raft/support/messages.ts";
+import { InflightWindow } from "./inflight.ts";
 
 describe("InflightWindow", () => {
   it("is full at its message limit", () => {

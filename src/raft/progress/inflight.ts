@@ -1,4 +1,4 @@
-import type { LogIndex } from "../ids.js";
+import type { LogIndex } from "../../base/ids.ts";
 
 /**
  * Tracks the non-empty append requests that a peer has not acknowledged. Once the message or byte

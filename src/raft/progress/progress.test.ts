@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { at } from "../../test/support/messages.js";
-import { RAFT_DEFAULTS } from "../options.js";
-import { Progress } from "./progress.js";
+import { at } from "../../../test/raft/support/messages.ts";
+import { RAFT_DEFAULTS } from "../options.ts";
+import { Progress } from "./progress.ts";
 
 const progressAt = (next: number, options = {}) =>
   new Progress(at(next), 50, { ...RAFT_DEFAULTS, ...options });

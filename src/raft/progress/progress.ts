@@ -1,6 +1,6 @@
-import type { LogIndex } from "../ids.js";
-import type { RaftOptions } from "../options.js";
-import { InflightWindow } from "./inflight.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { RaftOptions } from "../options.ts";
+import { InflightWindow } from "./inflight.ts";
 
 /**
  * How a leader replicates to one peer.

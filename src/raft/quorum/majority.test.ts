@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { id } from "../../test/support/messages.js";
-import { majorityOf, majorityValue, majorityVote } from "./majority.js";
+import { id } from "../../../test/raft/support/messages.ts";
+import { majorityOf, majorityValue, majorityVote } from "./majority.ts";
 
 const voters = (count: number) => Array.from({ length: count }, (_, at) => id(at + 1));
 

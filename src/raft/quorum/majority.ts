@@ -1,4 +1,4 @@
-import type { NodeId } from "../ids.js";
+import type { NodeId } from "../../base/ids.ts";
 
 /** The outcome of a vote so far. */
 export type VoteResult = "won" | "lost" | "pending";

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { configurationOf } from "../../test/support/driven-node.js";
-import { id } from "../../test/support/messages.js";
-import type { NodeId } from "../ids.js";
+import { configurationOf } from "../../../test/raft/support/driven-node.ts";
+import { id } from "../../../test/raft/support/messages.ts";
+import type { NodeId } from "../../base/ids.ts";
 import {
   allVoters,
   isLoneVoter,
@@ -11,7 +11,7 @@ import {
   quorumVote,
   type VoterSets,
   voterSetsOf,
-} from "./voter-sets.js";
+} from "./voter-sets.ts";
 
 const setsOf = (incoming: readonly number[], outgoing: readonly number[] = []): VoterSets => ({
   incoming: incoming.map(id),

@@ -1,6 +1,6 @@
-import type { NodeId } from "../ids.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import { majorityValue, majorityVote, type VoteResult } from "./majority.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import { majorityValue, majorityVote, type VoteResult } from "./majority.ts";
 
 /**
  * The voters that form quorums. `outgoing` is empty except in a joint configuration, where every

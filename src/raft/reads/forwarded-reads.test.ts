@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { id } from "../../test/support/messages.js";
-import type { RequestId } from "../ids.js";
-import { ForwardedReads } from "./forwarded-reads.js";
+import { id } from "../../../test/raft/support/messages.ts";
+import type { RequestId } from "../../base/ids.ts";
+import { ForwardedReads } from "./forwarded-reads.ts";
 
 const read = (requestId: number, leaderId = 2, sentMs = 0) => ({
   requestId: requestId as RequestId,

@@ -1,5 +1,5 @@
-import type { NodeId, RequestId } from "../ids.js";
-import type { ReadIndexId } from "../message.js";
+import type { NodeId, RequestId } from "../../base/ids.ts";
+import type { ReadIndexId } from "../message.ts";
 
 /** A local read that is waiting for the leader's response. */
 export interface ForwardedRead {

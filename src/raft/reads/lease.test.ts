@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { id } from "../../test/support/messages.js";
-import type { VoterSets } from "../quorum/voter-sets.js";
-import { type LeaseGrant, leaseUntilMs } from "./lease.js";
+import { id } from "../../../test/raft/support/messages.ts";
+import type { VoterSets } from "../quorum/voter-sets.ts";
+import { type LeaseGrant, leaseUntilMs } from "./lease.ts";
 
 const limits = { leaseDurationMs: 800, clockDriftMax: 0.1 };
 const never = Number.NEGATIVE_INFINITY;

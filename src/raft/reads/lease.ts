@@ -1,5 +1,5 @@
-import type { NodeId } from "../ids.js";
-import { allVoters, quorumValue, type VoterSets } from "../quorum/voter-sets.js";
+import type { NodeId } from "../../base/ids.ts";
+import { allVoters, quorumValue, type VoterSets } from "../quorum/voter-sets.ts";
 
 /** The lease information from a voter's latest response. */
 export interface LeaseGrant {

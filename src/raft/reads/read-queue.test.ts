@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { at, id } from "../../test/support/messages.js";
-import type { RequestId } from "../ids.js";
-import { type ReadOrigin, ReadQueue } from "./read-queue.js";
+import { at, id } from "../../../test/raft/support/messages.ts";
+import type { RequestId } from "../../base/ids.ts";
+import { type ReadOrigin, ReadQueue } from "./read-queue.ts";
 
 const local = (requestId: number): ReadOrigin => ({
   kind: "local",

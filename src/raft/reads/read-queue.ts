@@ -1,5 +1,5 @@
-import type { LogIndex, NodeId, RequestId } from "../ids.js";
-import type { ReadIndexId } from "../message.js";
+import type { LogIndex, NodeId, RequestId } from "../../base/ids.ts";
+import type { ReadIndexId } from "../message.ts";
 
 /** The source of a read-index request: the local driver or another member. */
 export type ReadOrigin =

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, type DrivenNode } from "../../test/support/driven-node.js";
-import { appendAnswer, matched } from "../../test/support/messages.js";
-import type { Effects } from "../effects.js";
+import { arrangeLeader, type DrivenNode } from "../../../test/raft/support/driven-node.ts";
+import { appendAnswer, matched } from "../../../test/raft/support/messages.ts";
+import type { Effects } from "../effects.ts";
 
 function acknowledge(leader: DrivenNode, from: number, round: number): Effects {
   return leader.receive(from, appendAnswer({ term: 1, round, result: matched([1, 1]) }));

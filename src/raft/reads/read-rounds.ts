@@ -1,7 +1,7 @@
-import { isVoter } from "../quorum/voter-sets.js";
-import { beginRound, sendHeartbeat } from "../replication.js";
-import type { LeaderRole } from "../role.js";
-import type { RaftState } from "../state.js";
+import { isVoter } from "../quorum/voter-sets.ts";
+import { beginRound, sendHeartbeat } from "../replication.ts";
+import type { LeaderRole } from "../role.ts";
+import type { RaftState } from "../state.ts";
 
 /** After this fraction of a heartbeat interval, ask all peers again to find the fastest. */
 const narrowRoundFraction = 0.1;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Rounds } from "./rounds.js";
+import { Rounds } from "./rounds.ts";
 
 describe("Rounds", () => {
   it("numbers rounds from 1 and records their start times", () => {

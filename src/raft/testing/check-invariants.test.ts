@@ -1,8 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader } from "../../test/support/driven-node.js";
-import { appendAnswer, at, id, inTerm, logId, matched } from "../../test/support/messages.js";
-import type { RaftStatus } from "../status.js";
-import { checkInvariants } from "./check-invariants.js";
+import { arrangeLeader } from "../../../test/raft/support/driven-node.ts";
+import {
+  appendAnswer,
+  at,
+  id,
+  inTerm,
+  logId,
+  matched,
+} from "../../../test/raft/support/messages.ts";
+import type { RaftStatus } from "../status.ts";
+import { checkInvariants } from "./check-invariants.ts";
 
 /** A term 2 leader with 5 entries, of which 4 are committed and 3 applied. */
 function healthy(): RaftStatus {

@@ -1,7 +1,7 @@
-import { compareLogIds, type NodeId } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import type { RaftStatus } from "../status.js";
+import { compareLogIds, type NodeId } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import type { RaftStatus } from "../status.ts";
 
 /**
  * Checks the invariants of one node after a step, and those between consecutive steps. `previous`

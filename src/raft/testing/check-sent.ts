@@ -1,7 +1,7 @@
-import type { NodeId, Term } from "../ids.js";
-import { assertNever, invariant } from "../invariant.js";
-import type { AppendEntriesResponse, Envelope, Message } from "../message.js";
-import type { DurableModel } from "./durable-model.js";
+import type { NodeId, Term } from "../../base/ids.ts";
+import { assertNever, invariant } from "../../base/invariant.ts";
+import type { AppendEntriesResponse, Envelope, Message } from "../message.ts";
+import type { DurableModel } from "./durable-model.ts";
 
 /**
  * Checks that a message depends on nothing that its sender could lose in a crash. The term, vote,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { configurationOf } from "../../test/support/driven-node.js";
+import { configurationOf } from "../../../test/raft/support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -18,14 +18,14 @@ import {
   preVote,
   requestVote,
   voteAnswer,
-} from "../../test/support/messages.js";
-import type { Effects } from "../effects.js";
-import type { Entry } from "../entry.js";
-import type { RequestId } from "../ids.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import type { Message } from "../message.js";
-import type { RaftStatus } from "../status.js";
-import { ClusterChecker } from "./cluster-checker.js";
+} from "../../../test/raft/support/messages.ts";
+import type { RequestId } from "../../base/ids.ts";
+import type { Effects } from "../effects.ts";
+import type { Entry } from "../entry.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import type { Message } from "../message.ts";
+import type { RaftStatus } from "../status.ts";
+import { ClusterChecker } from "./cluster-checker.ts";
 
 /** Builds a self-consistent status. */
 function status(fields: {

@@ -1,16 +1,16 @@
-import type { Effects } from "../effects.js";
-import type { Entry } from "../entry.js";
-import type { BatchId, LogId, LogIndex, NodeId, Term } from "../ids.js";
-import { invariant } from "../invariant.js";
-import type { MembershipConfiguration } from "../membership/configuration.js";
-import type { Envelope } from "../message.js";
-import { quorumValue, voterSetsOf } from "../quorum/voter-sets.js";
-import type { RaftStatus } from "../status.js";
-import { checkInvariants } from "./check-invariants.js";
-import { checkSent } from "./check-sent.js";
-import { DurableModel, type RecoveredState } from "./durable-model.js";
-import { EntryRegistry } from "./entry-registry.js";
-import { quorumsMeet } from "./quorums-meet.js";
+import type { BatchId, LogId, LogIndex, NodeId, Term } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Effects } from "../effects.ts";
+import type { Entry } from "../entry.ts";
+import type { MembershipConfiguration } from "../membership/configuration.ts";
+import type { Envelope } from "../message.ts";
+import { quorumValue, voterSetsOf } from "../quorum/voter-sets.ts";
+import type { RaftStatus } from "../status.ts";
+import { checkInvariants } from "./check-invariants.ts";
+import { checkSent } from "./check-sent.ts";
+import { DurableModel, type RecoveredState } from "./durable-model.ts";
+import { EntryRegistry } from "./entry-registry.ts";
+import { quorumsMeet } from "./quorums-meet.ts";
 
 interface Watched {
   readonly durable: DurableModel;

@@ -1,7 +1,7 @@
-import type { Effects, HardState } from "../effects.js";
-import type { Entry } from "../entry.js";
-import type { BatchId, LogId, LogIndex, NodeId, Term } from "../ids.js";
-import { invariant } from "../invariant.js";
+import type { BatchId, LogId, LogIndex, NodeId, Term } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Effects, HardState } from "../effects.ts";
+import type { Entry } from "../entry.ts";
 
 /** The state that a node recovered at startup. */
 export interface RecoveredState {

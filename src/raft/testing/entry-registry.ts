@@ -1,6 +1,6 @@
-import type { Entry, Payload } from "../entry.js";
-import type { LogIndex, NodeId, Term } from "../ids.js";
-import { invariant } from "../invariant.js";
+import type { LogIndex, NodeId, Term } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import type { Entry, Payload } from "../entry.ts";
 
 interface Noted {
   readonly payload: Payload;

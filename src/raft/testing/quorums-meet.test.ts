@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { id } from "../../test/support/messages.js";
-import { quorumsMeet } from "./quorums-meet.js";
+import { id } from "../../../test/raft/support/messages.ts";
+import { quorumsMeet } from "./quorums-meet.ts";
 
 const setsOf = (incoming: number[], outgoing: number[] = []) => {
   return { incoming: incoming.map(id), outgoing: outgoing.map(id) };

@@ -1,5 +1,5 @@
-import type { NodeId } from "../ids.js";
-import { allVoters, quorumVote, type VoterSets } from "../quorum/voter-sets.js";
+import type { NodeId } from "../../base/ids.ts";
+import { allVoters, quorumVote, type VoterSets } from "../quorum/voter-sets.ts";
 
 /**
  * Whether every quorum of `a` shares a node with every quorum of `b`. Tries all subsets, so it

@@ -1,4 +1,4 @@
-import type { Checker } from "./witness.js";
+import type { Checker } from "./witness.ts";
 
 /** At most once: a client's attempt is applied at no more than one log index. */
 export class AppliedOnce implements Checker {

@@ -1,5 +1,5 @@
-import type { RaftStatus } from "@d-engine/core";
-import type { DriverMetrics } from "@d-engine/node";
+import type { DriverMetrics } from "../../member/node/driver/metrics/metrics.ts";
+import type { RaftStatus } from "../../raft/status.ts";
 
 /** A node's resource use after an idle period. */
 export interface IdleNode {

@@ -1,6 +1,6 @@
-import type { NodeMirror } from "./node-mirror.js";
-import { isQuorumOf } from "./roster.js";
-import type { Checker } from "./witness.js";
+import type { NodeMirror } from "./node-mirror.ts";
+import { isQuorumOf } from "./roster.ts";
+import type { Checker } from "./witness.ts";
 
 /**
  * Durability: an entry that a leader commits is durable on a majority of the voters.

@@ -1,4 +1,4 @@
-import type { Checker } from "./witness.js";
+import type { Checker } from "./witness.ts";
 
 /** Election safety: a term has at most one leader (§5.2). */
 export function electionSafety(): Checker {

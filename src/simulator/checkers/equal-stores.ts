@@ -1,14 +1,16 @@
-import { type KvEvent, type KvRecord, recordValue, type WriteOutcome } from "@d-engine/kv";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import { type KvRecord, recordValue } from "../../store/kv/records/record.ts";
+import type { WriteOutcome } from "../../store/kv/write-outcome.ts";
 import {
   describeResult,
   type TwinEvent,
   type TwinOutcome,
   type TwinRecord,
-} from "../twin/twin-record.js";
-import { TwinStore } from "../twin/twin-store.js";
-import { toName } from "../workload/call.js";
-import type { NodeMirror } from "./node-mirror.js";
-import type { AppliedEntry, Checker } from "./witness.js";
+} from "../twin/twin-record.ts";
+import { TwinStore } from "../twin/twin-store.ts";
+import { toName } from "../workload/call.ts";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { AppliedEntry, Checker } from "./witness.ts";
 
 /** The result of applying one entry on a replica of the key-value store. */
 export interface StoredCommand {

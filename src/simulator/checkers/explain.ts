@@ -1,8 +1,11 @@
-import type { HistoryOperation, Instant } from "./history.js";
-import { compareInstants, describeOperation } from "./history.js";
-import { prepareKeyHistory } from "./key-history.js";
-import type { Furthest } from "./key-search.js";
-import { searchKeyHistory } from "./key-search.js";
+import {
+  compareInstants,
+  describeOperation,
+  type HistoryOperation,
+  type Instant,
+} from "./history.ts";
+import { prepareKeyHistory } from "./key-history.ts";
+import { type Furthest, searchKeyHistory } from "./key-search.ts";
 
 /** How many operations to show before the first impossible result. */
 const shownMax = 16;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { parseHistory } from "./history-file.js";
+import { parseHistory } from "./history-file.ts";
 
 const good = `{"client":"c","op":"put","key":"k","value":"v","call":1,"return":2,"status":"ok"}`;
 

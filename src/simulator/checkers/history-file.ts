@@ -1,4 +1,4 @@
-import type { HistoryOperation, Instant } from "./history.js";
+import type { HistoryOperation, Instant } from "./history.ts";
 
 /**
  * Parses a history in JSON Lines format, skipping blank lines and `#` comments. Throws an `Error`

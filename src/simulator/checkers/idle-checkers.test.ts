@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { findTimerLeak } from "./bounded-resources.js";
-import { findStorm, type IdlePeriod } from "./stability.js";
+import { findTimerLeak } from "./bounded-resources.ts";
+import { findStorm, type IdlePeriod } from "./stability.ts";
 
 const stretch: IdlePeriod = {
   durationMs: 1_000,

@@ -1,5 +1,4 @@
-import type { HistoryOperation } from "./history.js";
-import { compareInstants } from "./history.js";
+import { compareInstants, type HistoryOperation } from "./history.ts";
 
 /** A key's state in the search: 0 if absent, otherwise the number of its value. */
 export type KeyState = number;

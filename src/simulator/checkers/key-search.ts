@@ -1,9 +1,13 @@
-import { assertNever } from "@d-engine/core";
-import type { Action, AnsweredOperation, KeyHistory, KeyState } from "./key-history.js";
-import { ABSENT } from "./key-history.js";
-import { SetHash } from "./set-hash.js";
-import type { SupplyMode } from "./unanswered-supply.js";
-import { UnansweredSupply } from "./unanswered-supply.js";
+import { assertNever } from "../../base/invariant.ts";
+import {
+  ABSENT,
+  type Action,
+  type AnsweredOperation,
+  type KeyHistory,
+  type KeyState,
+} from "./key-history.ts";
+import { SetHash } from "./set-hash.ts";
+import { type SupplyMode, UnansweredSupply } from "./unanswered-supply.ts";
 
 /** The deepest point that the search reached. */
 export interface Furthest {

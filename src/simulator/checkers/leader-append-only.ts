@@ -1,5 +1,5 @@
-import type { NodeMirror } from "./node-mirror.js";
-import type { Checker } from "./witness.js";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { Checker } from "./witness.ts";
 
 /** Leader append-only: a leader never overwrites or deletes its own entries (§5.3). */
 export function leaderAppendOnly(): Checker {

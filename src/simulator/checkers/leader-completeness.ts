@@ -1,4 +1,4 @@
-import type { Checker } from "./witness.js";
+import type { Checker } from "./witness.ts";
 
 /**
  * Leader completeness: every later leader has all committed entries (§5.4.3). Also checks that

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { Prng } from "../prng.js";
-import { isLinearizableByBruteForce } from "../testing/brute-force.js";
-import { randomHistory } from "../testing/random-history.js";
-import type { HistoryOperation } from "./history.js";
-import { checkHistory } from "./linearizability.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { Prng } from "../prng.ts";
+import { isLinearizableByBruteForce } from "../testing/brute-force.ts";
+import { randomHistory } from "../testing/random-history.ts";
+import type { HistoryOperation } from "./history.ts";
+import { checkHistory } from "./linearizability.ts";
 
 type Shape = Partial<HistoryOperation> & Pick<HistoryOperation, "op" | "call">;
 

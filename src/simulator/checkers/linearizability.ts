@@ -1,10 +1,9 @@
-import { explainImpossible } from "./explain.js";
-import type { HistoryOperation } from "./history.js";
-import { isAcknowledgedWrite } from "./history.js";
-import { prepareKeyHistory } from "./key-history.js";
-import { searchKeyHistory } from "./key-search.js";
-import { checkRevisionOrder } from "./revision-order.js";
-import { checkStaleReads } from "./stale-reads.js";
+import { explainImpossible } from "./explain.ts";
+import { type HistoryOperation, isAcknowledgedWrite } from "./history.ts";
+import { prepareKeyHistory } from "./key-history.ts";
+import { searchKeyHistory } from "./key-search.ts";
+import { checkRevisionOrder } from "./revision-order.ts";
+import { checkStaleReads } from "./stale-reads.ts";
 
 export interface LinearizabilityOptions {
   /** The most configurations to visit per key before reporting `undecided`. */

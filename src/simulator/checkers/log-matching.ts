@@ -1,5 +1,5 @@
-import { payloadHash } from "./mirror-log.js";
-import type { Checker } from "./witness.js";
+import { payloadHash } from "./mirror-log.ts";
+import type { Checker } from "./witness.ts";
 
 /**
  * Log matching: logs with the same term at an index are identical up to that index (§5.3). It

@@ -1,12 +1,7 @@
-import {
-  type Entry,
-  type HardState,
-  LOG_ORIGIN,
-  type LogId,
-  type LogIndex,
-  type LogWrite,
-  type Term,
-} from "@d-engine/core";
+import { LOG_ORIGIN, type LogId, type LogIndex, type Term } from "../../base/ids.ts";
+import type { HardState } from "../../raft/effects.ts";
+import type { Entry } from "../../raft/entry.ts";
+import type { LogWrite } from "../../raft/ports/log-store.ts";
 
 /** A log entry as the checkers see it: its term and payload hash. */
 export interface MirrorEntry {

@@ -1,5 +1,5 @@
-import type { NodeMirror } from "./node-mirror.js";
-import type { Checker } from "./witness.js";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { Checker } from "./witness.ts";
 
 /**
  * Monotonic state: a node's term, vote and commit index never regress. Across a restart this covers

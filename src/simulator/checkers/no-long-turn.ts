@@ -1,4 +1,4 @@
-import type { WorkPrice } from "../world/turn-cost.js";
+import type { WorkPrice } from "../world/turn-cost.ts";
 
 /** The limit for one event-loop iteration, which delays heartbeats, votes and callers. */
 export const TURN_MS_MAX = 50;

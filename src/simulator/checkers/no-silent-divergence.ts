@@ -1,6 +1,6 @@
-import type { RaftStatus } from "@d-engine/core";
-import type { NodeMirror } from "./node-mirror.js";
-import type { AppliedEntry, Checker } from "./witness.js";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { AppliedEntry, Checker } from "./witness.ts";
 
 /** The rule that holds even after a rollback has lost acknowledged writes. */
 export const DIVERGENCE_RULE = "D1";

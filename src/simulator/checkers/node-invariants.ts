@@ -1,5 +1,5 @@
-import { checkInvariants } from "@d-engine/core/testing";
-import type { Checker } from "./witness.js";
+import { checkInvariants } from "../../raft/testing/check-invariants.ts";
+import type { Checker } from "./witness.ts";
 
 /** After every step, checks that indexes are ordered, roles match votes and nothing regresses. */
 export function nodeInvariants(): Checker {

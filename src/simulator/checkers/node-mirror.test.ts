@@ -1,6 +1,8 @@
-import type { BatchId, Entry, LogId, LogIndex, LogWrite, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { NodeMirror, type Reopened } from "./node-mirror.js";
+import type { BatchId, LogId, LogIndex, Term } from "../../base/ids.ts";
+import type { Entry } from "../../raft/entry.ts";
+import type { LogWrite } from "../../raft/ports/log-store.ts";
+import { NodeMirror, type Reopened } from "./node-mirror.ts";
 
 const noops = (from: number, to: number, term: number): Entry[] =>
   Array.from({ length: to - from }, (_, at) => ({

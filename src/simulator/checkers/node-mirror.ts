@@ -1,12 +1,7 @@
-import {
-  type BatchId,
-  type Entry,
-  LOG_ORIGIN,
-  type LogId,
-  type LogWrite,
-  type RecoveredLog,
-} from "@d-engine/core";
-import { type MirrorEntry, MirrorLog, mirrorEntry } from "./mirror-log.js";
+import { type BatchId, LOG_ORIGIN, type LogId } from "../../base/ids.ts";
+import type { Entry } from "../../raft/entry.ts";
+import type { LogWrite, RecoveredLog } from "../../raft/ports/log-store.ts";
+import { type MirrorEntry, MirrorLog, mirrorEntry } from "./mirror-log.ts";
 
 /** The log and the newest snapshot or checkpoint that a node found on startup. */
 export interface Reopened extends Pick<RecoveredLog, "hardState" | "base"> {

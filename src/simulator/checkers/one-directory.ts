@@ -1,6 +1,7 @@
-import type { Message, RaftStatus } from "@d-engine/core";
-import type { NodeMirror } from "./node-mirror.js";
-import type { Checker } from "./witness.js";
+import type { Message } from "../../raft/message.ts";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { Checker } from "./witness.ts";
 
 /** An entry that adds a node. */
 interface Addition {

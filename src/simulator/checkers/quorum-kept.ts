@@ -1,5 +1,5 @@
-import { quorumVote, voterSetsOf } from "@d-engine/core/testing";
-import type { Checker } from "./witness.js";
+import { quorumVote, voterSetsOf } from "../../raft/quorum/voter-sets.ts";
+import type { Checker } from "./witness.ts";
 
 /**
  * Quorum kept: a leader changes the voters only if a majority of the new ones has responded

@@ -1,5 +1,6 @@
-import { quorumsMeet, voterSetsOf } from "@d-engine/core/testing";
-import type { Checker } from "./witness.js";
+import { voterSetsOf } from "../../raft/quorum/voter-sets.ts";
+import { quorumsMeet } from "../../raft/testing/quorums-meet.ts";
+import type { Checker } from "./witness.ts";
 
 /**
  * Quorum overlap: a leader changes membership only after committing the previous change and an

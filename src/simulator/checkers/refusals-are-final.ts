@@ -1,4 +1,4 @@
-import type { AppliedOnce } from "./applied-once.js";
+import type { AppliedOnce } from "./applied-once.ts";
 
 /** Refusals are final: a rejected write is never applied. Checked at the end of a run. */
 export function refusalsAreFinal(

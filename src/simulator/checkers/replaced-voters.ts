@@ -1,4 +1,4 @@
-import type { MembershipConfiguration } from "@d-engine/core";
+import type { MembershipConfiguration } from "../../raft/membership/configuration.ts";
 
 /** Tracks the voters that a leader has replaced, until they are members again. */
 export class ReplacedVoters {

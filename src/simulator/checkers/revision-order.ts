@@ -1,5 +1,10 @@
-import type { HistoryOperation } from "./history.js";
-import { compareInstants, describeOperation, isAcknowledgedWrite, precedes } from "./history.js";
+import {
+  compareInstants,
+  describeOperation,
+  type HistoryOperation,
+  isAcknowledgedWrite,
+  precedes,
+} from "./history.ts";
 
 /** Explains the first revision that is not unique or breaks real-time order across all keys. */
 export function checkRevisionOrder(operations: readonly HistoryOperation[]): string | undefined {

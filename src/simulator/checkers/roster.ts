@@ -1,5 +1,6 @@
-import type { Member, MembershipConfiguration, RaftStatus } from "@d-engine/core";
-import { quorumVote, voterSetsOf } from "@d-engine/core/testing";
+import type { Member, MembershipConfiguration } from "../../raft/membership/configuration.ts";
+import { quorumVote, voterSetsOf } from "../../raft/quorum/voter-sets.ts";
+import type { RaftStatus } from "../../raft/status.ts";
 
 /** Tracks the newest committed membership, and the uncommitted ones that may follow it. */
 export class Roster {

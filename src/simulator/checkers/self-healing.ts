@@ -1,6 +1,6 @@
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { ClusterPlan } from "../swarm/plan.js";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { ClusterPlan } from "../swarm/plan.ts";
 
 /** Allows for the operator's delay in replacing a member, and a node's retry delay. */
 const pausesMs = 5_000;

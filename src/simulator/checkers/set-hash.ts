@@ -1,4 +1,4 @@
-import { Prng } from "../prng.js";
+import { Prng } from "../prng.ts";
 
 /**
  * A 128-bit Zobrist hash of a changing set, updated with one XOR per change. Two sets collide with

@@ -1,6 +1,7 @@
-import { LOG_ORIGIN, type Member, type NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { type SettledMembers, unsettledMembers } from "./settled-membership.js";
+import { LOG_ORIGIN, type NodeId } from "../../base/ids.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import { type SettledMembers, unsettledMembers } from "./settled-membership.ts";
 
 const members = [1, 2].map((id): Member => {
   return { id: id as NodeId, address: `node-${id}:1`, status: "active" };

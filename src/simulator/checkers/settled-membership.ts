@@ -1,6 +1,6 @@
-import type { RaftStatus } from "@d-engine/core";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { Roster } from "./roster.js";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { Roster } from "./roster.ts";
 
 export interface SettledMembers {
   /** The leader's status, with the addresses that it gives to clients. */

@@ -1,5 +1,4 @@
-import type { HistoryOperation } from "./history.js";
-import { compareInstants, describeOperation, precedes } from "./history.js";
+import { compareInstants, describeOperation, type HistoryOperation, precedes } from "./history.ts";
 
 /**
  * Checks that eventual reads of one key return a possible past state, and never go backward for one

@@ -1,5 +1,5 @@
-import type { NodeMirror } from "./node-mirror.js";
-import type { Checker } from "./witness.js";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { Checker } from "./witness.ts";
 
 /** State machine safety: all nodes apply the same entries, without gaps (§5.4.3). */
 export function stateMachineSafety(): Checker {

@@ -1,8 +1,8 @@
-import type { KvStateMachine } from "@d-engine/kv";
-import { PageCheck } from "@d-engine/kv/internal";
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { pageFileNumber } from "../disk/page-files.js";
+import type { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import { PageCheck } from "../../store/kv/pages/page-check.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { pageFileNumber } from "../disk/page-files.ts";
 
 /**
  * Exact liveness: the stored trees are intact, and the bytes that they reach in each file are those

@@ -1,6 +1,7 @@
-import { assertNever, type Message } from "@d-engine/core";
-import type { NodeMirror } from "./node-mirror.js";
-import type { Checker } from "./witness.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { Message } from "../../raft/message.ts";
+import type { NodeMirror } from "./node-mirror.ts";
+import type { Checker } from "./witness.ts";
 
 /** Sync before send: no message depends on a term, vote or entry that is not durable yet. */
 export function syncBeforeSend(): Checker {

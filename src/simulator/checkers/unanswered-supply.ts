@@ -1,6 +1,11 @@
-import type { Action, KeyHistory, KeyState, UnansweredClass } from "./key-history.js";
-import { ABSENT } from "./key-history.js";
-import type { SetHash } from "./set-hash.js";
+import {
+  ABSENT,
+  type Action,
+  type KeyHistory,
+  type KeyState,
+  type UnansweredClass,
+} from "./key-history.ts";
+import type { SetHash } from "./set-hash.ts";
 
 /**
  * How the search counts writes with unknown outcomes. `exact` uses each at most once. `relaxed` may

@@ -1,6 +1,10 @@
-import type { Envelope, HardState, LogId, LogWrite, RaftStatus } from "@d-engine/core";
-import type { StoredCommand } from "./equal-stores.js";
-import type { NodeMirror } from "./node-mirror.js";
+import type { LogId } from "../../base/ids.ts";
+import type { HardState } from "../../raft/effects.ts";
+import type { Envelope } from "../../raft/message.ts";
+import type { LogWrite } from "../../raft/ports/log-store.ts";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { StoredCommand } from "./equal-stores.ts";
+import type { NodeMirror } from "./node-mirror.ts";
 
 /** A violated invariant. The first one ends the run. */
 export interface Violation {

@@ -1,16 +1,11 @@
-import {
-  CALL_STATUS,
-  type CallEnd,
-  type CallListener,
-  type CallStart,
-  type OpenCall,
-} from "@d-engine/rpc";
-import { hashBytes } from "../checkers/mirror-log.js";
-import type { ScheduledEvent } from "../world/event-queue.js";
-import type { World } from "../world/world.js";
-import type { ClientPlace } from "./client-place.js";
-import type { Breakable, Connection } from "./connection.js";
-import { type ClientEnd, type ServedMethods, SimulatedServedCall } from "./served-call.js";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type { CallEnd, CallListener, CallStart, OpenCall } from "../../wire/rpc/call-types.ts";
+import { hashBytes } from "../checkers/mirror-log.ts";
+import type { ScheduledEvent } from "../world/event-queue.ts";
+import type { World } from "../world/world.ts";
+import type { ClientPlace } from "./client-place.ts";
+import type { Breakable, Connection } from "./connection.ts";
+import { type ClientEnd, type ServedMethods, SimulatedServedCall } from "./served-call.ts";
 
 export interface ClientCallSetup {
   readonly world: World;

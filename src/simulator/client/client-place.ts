@@ -1,5 +1,5 @@
-import type { Process } from "../world/process.js";
-import type { World } from "../world/world.js";
+import type { Process } from "../world/process.ts";
+import type { World } from "../world/world.ts";
 
 /** The machine and process that a client runs in. */
 export interface ClientPlace {

@@ -1,10 +1,10 @@
-import type { Network } from "../network/network.js";
-import type { Prng } from "../prng.js";
-import type { ScheduledEvent } from "../world/event-queue.js";
-import type { Process } from "../world/process.js";
-import type { World } from "../world/world.js";
-import type { ClientPlace } from "./client-place.js";
-import { Pipe } from "./pipe.js";
+import type { Network } from "../network/network.ts";
+import type { Prng } from "../prng.ts";
+import type { ScheduledEvent } from "../world/event-queue.ts";
+import type { Process } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+import type { ClientPlace } from "./client-place.ts";
+import { Pipe } from "./pipe.ts";
 
 /** A call that fails when its connection breaks. */
 export interface Breakable {

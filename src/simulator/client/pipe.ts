@@ -1,5 +1,5 @@
-import type { Network } from "../network/network.js";
-import type { World } from "../world/world.js";
+import type { Network } from "../network/network.ts";
+import type { World } from "../world/world.ts";
 
 export interface PipeSetup {
   readonly world: World;

@@ -1,14 +1,14 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
+import { ANONYMOUS } from "../../member/node/kv-node/caller.ts";
+import { endOf } from "../../member/node/streams/call-end.ts";
+import { CarriedCall } from "../../member/node/streams/carried-call.ts";
 import {
-  ANONYMOUS,
-  CarriedCall,
-  endOf,
   isAnswer,
   type ServedService,
   type ServeStream,
   type ServeUnary,
-} from "@d-engine/node";
-import type { CallEnd, CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+} from "../../member/node/streams/served-call.ts";
+import type { CallEnd, CallHeaders, ReceivedHeaders } from "../../wire/rpc/call-types.ts";
 
 /** The handlers of one gRPC method. */
 export interface ServedMethod {

@@ -1,19 +1,19 @@
-import {
-  CALL_STATUS,
-  type CallEnd,
-  type CallListener,
-  type CallStart,
-  type NodeChannel,
-  type OpenCall,
-} from "@d-engine/rpc";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { Network } from "../network/network.js";
-import type { Prng } from "../prng.js";
-import type { Process } from "../world/process.js";
-import type { World } from "../world/world.js";
-import { ClientCall } from "./client-call.js";
-import type { ClientPlace } from "./client-place.js";
-import { Connection } from "./connection.js";
+import { CALL_STATUS } from "../../wire/rpc/call-status.ts";
+import type {
+  CallEnd,
+  CallListener,
+  CallStart,
+  NodeChannel,
+  OpenCall,
+} from "../../wire/rpc/call-types.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { Network } from "../network/network.ts";
+import type { Prng } from "../prng.ts";
+import type { Process } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+import { ClientCall } from "./client-call.ts";
+import type { ClientPlace } from "./client-place.ts";
+import { Connection } from "./connection.ts";
 
 export interface ChannelSetup {
   readonly world: World;

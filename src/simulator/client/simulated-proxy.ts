@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../base/ports/clock.ts";
 import type {
   CallEnd,
   CallListener,
@@ -6,8 +6,8 @@ import type {
   NodeChannel,
   OpenCall,
   ReceivedHeaders,
-} from "@d-engine/rpc";
-import type { Prng } from "../prng.js";
+} from "../../wire/rpc/call-types.ts";
+import type { Prng } from "../prng.ts";
 
 /**
  * Makes a client replace its operation stream every few calls. The client reserves 16 KiB of the

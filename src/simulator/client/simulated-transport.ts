@@ -1,24 +1,25 @@
-import { CONNECT_DEFAULTS } from "@d-engine/client";
-import {
-  NodeConnections,
-  type TransportAnswer,
-  type TransportCallOptions,
-  type TransportMethod,
-  type TransportRequest,
-  type TransportRequestOf,
-  withinCluster,
-} from "@d-engine/client/internal";
-import { decodeKvQuery, decodeWriteCommand } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
-import type { Cluster } from "../cluster/cluster.js";
-import { CLUSTER_ID } from "../cluster/node-outside.js";
-import type { Prng } from "../prng.js";
-import type { ClusterPlan } from "../swarm/plan.js";
-import type { Process } from "../world/process.js";
-import { WorldClock } from "../world/world-clock.js";
-import { standaloneClient } from "./client-place.js";
-import { SimulatedChannel } from "./simulated-channel.js";
-import { SIMULATED_PROXY_LIMITS, SimulatedProxy } from "./simulated-proxy.js";
+import { assertNever } from "../../base/invariant.ts";
+import { CONNECT_DEFAULTS } from "../../client/connections/connect-options.ts";
+import { withinCluster } from "../../client/connections/known-cluster.ts";
+import { NodeConnections } from "../../client/connections/node-connections.ts";
+import type {
+  TransportAnswer,
+  TransportCallOptions,
+  TransportMethod,
+  TransportRequest,
+  TransportRequestOf,
+} from "../../client/protocol/client-transport.ts";
+import { decodeKvQuery } from "../../wire/codec/kv-query-decoder.ts";
+import { decodeWriteCommand } from "../../wire/codec/write-command-decoder.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { CLUSTER_ID } from "../cluster/node-outside.ts";
+import type { Prng } from "../prng.ts";
+import type { ClusterPlan } from "../swarm/plan.ts";
+import type { Process } from "../world/process.ts";
+import { WorldClock } from "../world/world-clock.ts";
+import { standaloneClient } from "./client-place.ts";
+import { SimulatedChannel } from "./simulated-channel.ts";
+import { SIMULATED_PROXY_LIMITS, SimulatedProxy } from "./simulated-proxy.ts";
 
 export interface SimulatedTransportSetup {
   readonly cluster: Cluster<ClusterPlan>;

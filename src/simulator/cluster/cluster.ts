@@ -1,51 +1,48 @@
-import {
-  LOG_ORIGIN,
-  type LogIndex,
-  type Member,
-  type Message,
-  type NodeId,
-  type RaftStatus,
-  resolveRaftOptions,
-} from "@d-engine/core";
-import { DRIVER_DEFAULTS, type GivenAddress } from "@d-engine/node";
-import type { DiskContents } from "@d-engine/storage/testing";
-import { AppliedOnce } from "../checkers/applied-once.js";
-import { durability } from "../checkers/durability.js";
-import { electionSafety } from "../checkers/election-safety.js";
-import { EqualStates } from "../checkers/equal-states.js";
-import { EqualStores } from "../checkers/equal-stores.js";
-import { leaderAppendOnly } from "../checkers/leader-append-only.js";
-import { leaderCompleteness } from "../checkers/leader-completeness.js";
-import { logMatching } from "../checkers/log-matching.js";
-import { monotonicState } from "../checkers/monotonic-state.js";
-import { noLongTurn } from "../checkers/no-long-turn.js";
-import { NoSilentDivergence } from "../checkers/no-silent-divergence.js";
-import { nodeInvariants } from "../checkers/node-invariants.js";
-import { NodeMirror } from "../checkers/node-mirror.js";
-import { OneDirectoryPerMember } from "../checkers/one-directory.js";
-import { quorumKept } from "../checkers/quorum-kept.js";
-import { quorumOverlap } from "../checkers/quorum-overlap.js";
-import { ReplacedVoters } from "../checkers/replaced-voters.js";
-import { Roster } from "../checkers/roster.js";
-import { stateMachineSafety } from "../checkers/state-machine-safety.js";
-import { syncBeforeSend } from "../checkers/sync-before-send.js";
-import { Witness } from "../checkers/witness.js";
-import { type CopyLevel, NodeDisk } from "../disk/node-disk.js";
-import { Network } from "../network/network.js";
-import { Prng } from "../prng.js";
-import { segmentBytesAt } from "../swarm/mixed-limits.js";
-import { type PagedStart, pagedStartOf } from "../swarm/page-plan.js";
-import type { ClusterPlan, Plan } from "../swarm/plan.js";
-import type { Process } from "../world/process.js";
-import type { StallProfile } from "../world/process-clock.js";
-import { defaultPrice } from "../world/turn-cost.js";
-import { World } from "../world/world.js";
-import { Coverage } from "./coverage.js";
-import { ANY_NODE, addressOf } from "./node-outside.js";
-import type { CreateMachine, SimulatedNodeSetup } from "./node-setup.js";
-import { ObservedStore } from "./observed-store.js";
-import { SimulatedNode } from "./simulated-node.js";
-import { rejectsForeignWrites, strangerOf } from "./stranger.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId } from "../../base/ids.ts";
+import { DRIVER_DEFAULTS } from "../../member/node/driver/options.ts";
+import type { GivenAddress } from "../../member/node/members/member-search.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import type { Message } from "../../raft/message.ts";
+import { resolveRaftOptions } from "../../raft/options.ts";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { DiskContents } from "../../store/storage/testing/simulated-disk.ts";
+import { AppliedOnce } from "../checkers/applied-once.ts";
+import { durability } from "../checkers/durability.ts";
+import { electionSafety } from "../checkers/election-safety.ts";
+import { EqualStates } from "../checkers/equal-states.ts";
+import { EqualStores } from "../checkers/equal-stores.ts";
+import { leaderAppendOnly } from "../checkers/leader-append-only.ts";
+import { leaderCompleteness } from "../checkers/leader-completeness.ts";
+import { logMatching } from "../checkers/log-matching.ts";
+import { monotonicState } from "../checkers/monotonic-state.ts";
+import { noLongTurn } from "../checkers/no-long-turn.ts";
+import { NoSilentDivergence } from "../checkers/no-silent-divergence.ts";
+import { nodeInvariants } from "../checkers/node-invariants.ts";
+import { NodeMirror } from "../checkers/node-mirror.ts";
+import { OneDirectoryPerMember } from "../checkers/one-directory.ts";
+import { quorumKept } from "../checkers/quorum-kept.ts";
+import { quorumOverlap } from "../checkers/quorum-overlap.ts";
+import { ReplacedVoters } from "../checkers/replaced-voters.ts";
+import { Roster } from "../checkers/roster.ts";
+import { stateMachineSafety } from "../checkers/state-machine-safety.ts";
+import { syncBeforeSend } from "../checkers/sync-before-send.ts";
+import { Witness } from "../checkers/witness.ts";
+import { type CopyLevel, NodeDisk } from "../disk/node-disk.ts";
+import { Network } from "../network/network.ts";
+import { Prng } from "../prng.ts";
+import { segmentBytesAt } from "../swarm/mixed-limits.ts";
+import { type PagedStart, pagedStartOf } from "../swarm/page-plan.ts";
+import type { ClusterPlan, Plan } from "../swarm/plan.ts";
+import type { Process } from "../world/process.ts";
+import type { StallProfile } from "../world/process-clock.ts";
+import { defaultPrice } from "../world/turn-cost.ts";
+import { World } from "../world/world.ts";
+import { Coverage } from "./coverage.ts";
+import { ANY_NODE, addressOf } from "./node-outside.ts";
+import type { CreateMachine, SimulatedNodeSetup } from "./node-setup.ts";
+import { ObservedStore } from "./observed-store.ts";
+import { SimulatedNode } from "./simulated-node.ts";
+import { rejectsForeignWrites, strangerOf } from "./stranger.ts";
 
 /** The first machine ids for cloned nodes, and for nodes of other clusters. */
 const twinsFrom = 1_000;

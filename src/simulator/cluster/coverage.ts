@@ -1,5 +1,6 @@
-import type { Message, RaftStatus } from "@d-engine/core";
-import type { DriverMetrics } from "@d-engine/node";
+import type { DriverMetrics } from "../../member/node/driver/metrics/metrics.ts";
+import type { Message } from "../../raft/message.ts";
+import type { RaftStatus } from "../../raft/status.ts";
 
 /** Counts how often each rare branch was reached. A zero after many seeds is a testing gap. */
 export class Coverage {

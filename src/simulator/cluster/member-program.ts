@@ -1,24 +1,23 @@
-import { CONNECT_DEFAULTS } from "@d-engine/client";
-import { connectLazilyOver, NodeConnections, withinCluster } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
-import type { KvStateMachine } from "@d-engine/kv";
-import {
-  EmbeddedClient,
-  ForwardingClient,
-  KvNode,
-  type Member,
-  MemberServices,
-  type PeerWay,
-  STREAM_DEFAULTS,
-} from "@d-engine/node";
-import { embeddedClient } from "../client/client-place.js";
-import { methodsOf, type ServedMethods } from "../client/served-call.js";
-import { SimulatedChannel } from "../client/simulated-channel.js";
-import type { Network } from "../network/network.js";
-import type { Prng } from "../prng.js";
-import type { Process } from "../world/process.js";
-import type { World } from "../world/world.js";
-import type { SimulatedNode } from "./simulated-node.js";
+import type { Clock } from "../../base/ports/clock.ts";
+import { CONNECT_DEFAULTS } from "../../client/connections/connect-options.ts";
+import { withinCluster } from "../../client/connections/known-cluster.ts";
+import { NodeConnections } from "../../client/connections/node-connections.ts";
+import { connectLazilyOver } from "../../client/remote/connect.ts";
+import { EmbeddedClient } from "../../member/node/clients/embedded-client.ts";
+import { ForwardingClient } from "../../member/node/clients/forwarding-client.ts";
+import { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import type { Member, PeerWay } from "../../member/node/members/start-member.ts";
+import { MemberServices } from "../../member/node/services/member-services.ts";
+import { STREAM_DEFAULTS } from "../../member/node/streams/limits.ts";
+import type { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import { embeddedClient } from "../client/client-place.ts";
+import { methodsOf, type ServedMethods } from "../client/served-call.ts";
+import { SimulatedChannel } from "../client/simulated-channel.ts";
+import type { Network } from "../network/network.ts";
+import type { Prng } from "../prng.ts";
+import type { Process } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+import type { SimulatedNode } from "./simulated-node.ts";
 
 export interface MemberProgramSetup {
   readonly world: World;

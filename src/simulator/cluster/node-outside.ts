@@ -1,14 +1,10 @@
-import {
-  EngineError,
-  isEngineError,
-  LOG_ORIGIN,
-  type Logger,
-  type Member,
-  type NodeId,
-  type NodeIdentity,
-} from "@d-engine/core";
-import { PageFailure } from "@d-engine/core/internal";
-import { RejoinRequired } from "@d-engine/node";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { LOG_ORIGIN, type NodeId } from "../../base/ids.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { RejoinRequired } from "../../member/node/members/rejoin-required.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import { PageFailure } from "../../raft/ports/page-store.ts";
+import type { NodeIdentity } from "../../raft/ports/storage-engine.ts";
 
 const removedPhrase = "was removed from the cluster";
 

@@ -1,17 +1,22 @@
-import type { Member, RaftOptions, StateMachine } from "@d-engine/core";
-import type { AnnouncedLimits, DriverMetrics, DriverOptions, GivenAddress } from "@d-engine/node";
-import type { NodeMirror } from "../checkers/node-mirror.js";
-import type { Witness } from "../checkers/witness.js";
-import type { NodeDisk } from "../disk/node-disk.js";
-import type { Network } from "../network/network.js";
-import type { Prng } from "../prng.js";
-import type { PagedStart } from "../swarm/page-plan.js";
-import type { StallProfile } from "../world/process-clock.js";
-import type { WorkPrice } from "../world/turn-cost.js";
-import type { World } from "../world/world.js";
-import type { CoverageName } from "./coverage.js";
-import type { MachineWatch } from "./observed-store.js";
-import type { SimulatedNode } from "./simulated-node.js";
+import type { DriverMetrics } from "../../member/node/driver/metrics/metrics.ts";
+import type { DriverOptions } from "../../member/node/driver/options.ts";
+import type { AnnouncedLimits } from "../../member/node/members/announced-limits.ts";
+import type { GivenAddress } from "../../member/node/members/member-search.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import type { RaftOptions } from "../../raft/options.ts";
+import type { StateMachine } from "../../raft/ports/state-machine.ts";
+import type { NodeMirror } from "../checkers/node-mirror.ts";
+import type { Witness } from "../checkers/witness.ts";
+import type { NodeDisk } from "../disk/node-disk.ts";
+import type { Network } from "../network/network.ts";
+import type { Prng } from "../prng.ts";
+import type { PagedStart } from "../swarm/page-plan.ts";
+import type { StallProfile } from "../world/process-clock.ts";
+import type { WorkPrice } from "../world/turn-cost.ts";
+import type { World } from "../world/world.ts";
+import type { CoverageName } from "./coverage.ts";
+import type { MachineWatch } from "./observed-store.ts";
+import type { SimulatedNode } from "./simulated-node.ts";
 
 /** A state machine that reports its applied entries and its state to the checkers. */
 export interface ObservedMachine extends StateMachine<unknown> {

@@ -1,6 +1,7 @@
-import type { LogId, SnapshotFile } from "@d-engine/core";
-import type { PageFileWriter, PageStore } from "@d-engine/core/internal";
-import type { PageFiles } from "../disk/page-files.js";
+import type { LogId } from "../../base/ids.ts";
+import type { PageFileWriter, PageStore } from "../../raft/ports/page-store.ts";
+import type { SnapshotFile } from "../../raft/ports/snapshot-store.ts";
+import type { PageFiles } from "../disk/page-files.ts";
 
 export interface PagesWatch {
   readonly files: PageFiles;

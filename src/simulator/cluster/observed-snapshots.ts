@@ -1,11 +1,10 @@
+import type { LogId, LogIndex } from "../../base/ids.ts";
+import type { SnapshotLabel } from "../../raft/message.ts";
 import type {
-  LogId,
-  LogIndex,
   SnapshotFile,
-  SnapshotLabel,
   SnapshotStore,
   SnapshotWriter,
-} from "@d-engine/core";
+} from "../../raft/ports/snapshot-store.ts";
 
 export interface SnapshotWatch {
   /** Called when a snapshot is durable under its final name. */

@@ -1,17 +1,12 @@
-import type {
-  Entry,
-  LogId,
-  LogIndex,
-  LogStore,
-  LogStoreListener,
-  LogWrite,
-  OpenedStorage,
-} from "@d-engine/core";
-import type { NodeMirror } from "../checkers/node-mirror.js";
-import type { Witness } from "../checkers/witness.js";
-import type { CoverageName } from "./coverage.js";
-import { ObservedPages, type PagesWatch } from "./observed-pages.js";
-import { ObservedSnapshots } from "./observed-snapshots.js";
+import type { LogId, LogIndex } from "../../base/ids.ts";
+import type { Entry } from "../../raft/entry.ts";
+import type { LogStore, LogStoreListener, LogWrite } from "../../raft/ports/log-store.ts";
+import type { OpenedStorage } from "../../raft/ports/storage-engine.ts";
+import type { NodeMirror } from "../checkers/node-mirror.ts";
+import type { Witness } from "../checkers/witness.ts";
+import type { CoverageName } from "./coverage.ts";
+import { ObservedPages, type PagesWatch } from "./observed-pages.ts";
+import { ObservedSnapshots } from "./observed-snapshots.ts";
 
 /** The observers of a node's storage. */
 export interface StorageWatch {

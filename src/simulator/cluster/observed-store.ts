@@ -1,16 +1,18 @@
-import { decodeWriteCommand } from "@d-engine/codec";
+import type { LogIndex } from "../../base/ids.ts";
+import type { ChangedPages } from "../../raft/ports/page-store.ts";
 import {
   APPLY_AGAIN,
-  type LogIndex,
   type StateRestoration,
   type StateSnapshot,
-} from "@d-engine/core";
-import type { ChangedPages } from "@d-engine/core/internal";
-import { type KvEvent, KvStateMachine, type WriteOutcome } from "@d-engine/kv";
-import type { PageSizes } from "@d-engine/kv/internal";
-import { hashBytes } from "../checkers/mirror-log.js";
-import type { AppliedEntry } from "../checkers/witness.js";
-import { toName } from "../workload/call.js";
+} from "../../raft/ports/state-machine.ts";
+import type { KvEvent } from "../../store/kv/history/kv-event.ts";
+import { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import type { PageSizes } from "../../store/kv/pages/pager.ts";
+import type { WriteOutcome } from "../../store/kv/write-outcome.ts";
+import { decodeWriteCommand } from "../../wire/codec/write-command-decoder.ts";
+import { hashBytes } from "../checkers/mirror-log.ts";
+import type { AppliedEntry } from "../checkers/witness.ts";
+import { toName } from "../workload/call.ts";
 
 /** Observes a state machine. */
 export interface MachineWatch {

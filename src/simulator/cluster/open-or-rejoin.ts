@@ -1,9 +1,14 @@
-import type { Clock, Logger, NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
-import { claimMemberSlot, type GivenAddress, greeter } from "@d-engine/node";
-import type { ProcessClock } from "../world/process-clock.js";
-import type { connecting } from "./member-program.js";
-import type { Directory } from "./node-setup.js";
-import type { NodeStart } from "./start-simulated.js";
+import type { Term } from "../../base/ids.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { claimMemberSlot } from "../../member/node/joining/claim-member-slot.ts";
+import { greeter } from "../../member/node/members/greeter.ts";
+import type { GivenAddress } from "../../member/node/members/member-search.ts";
+import type { NodeIdentity, OpenedStorage } from "../../raft/ports/storage-engine.ts";
+import type { ProcessClock } from "../world/process-clock.ts";
+import type { connecting } from "./member-program.ts";
+import type { Directory } from "./node-setup.ts";
+import type { NodeStart } from "./start-simulated.ts";
 
 export interface RejoinSetup {
   readonly connect: ReturnType<typeof connecting>;

@@ -1,5 +1,5 @@
-import type { PendingInstance } from "@d-engine/node";
-import { instanceIdOf } from "./node-outside.js";
+import type { PendingInstance } from "../../member/node/joining/claim-member-slot.ts";
+import { instanceIdOf } from "./node-outside.ts";
 
 /** The directory id that an empty node rejoins with. It survives restarts, but not a wipe. */
 export class PendingDirectory implements PendingInstance {

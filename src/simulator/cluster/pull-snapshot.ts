@@ -1,5 +1,6 @@
-import type { OpenedStorage, SnapshotLabel } from "@d-engine/core";
-import type { SimulatedNode } from "./simulated-node.js";
+import type { SnapshotLabel } from "../../raft/message.ts";
+import type { OpenedStorage } from "../../raft/ports/storage-engine.ts";
+import type { SimulatedNode } from "./simulated-node.ts";
 
 export interface PulledSnapshot {
   readonly label: SnapshotLabel;

@@ -1,24 +1,19 @@
-import {
-  type BatchId,
-  type Entry,
-  type HardState,
-  InvariantViolation,
-  isEngineError,
-  LOG_ORIGIN,
-  type LogIndex,
-  type LogStore,
-  type LogWrite,
-  type NodeIdentity,
-  type OpenedStorage,
-  type RaftStatus,
-} from "@d-engine/core";
-import type { Driver, KvNode } from "@d-engine/node";
-import type { DiskContents } from "@d-engine/storage/testing";
-import type { NodeMirror } from "../checkers/node-mirror.js";
-import type { CopyLevel, NodeDisk } from "../disk/node-disk.js";
-import { Process } from "../world/process.js";
-import { type ClockState, ProcessClock } from "../world/process-clock.js";
-import type { MemberProgram } from "./member-program.js";
+import { isEngineError } from "../../base/errors.ts";
+import { type BatchId, LOG_ORIGIN, type LogIndex } from "../../base/ids.ts";
+import { InvariantViolation } from "../../base/invariant.ts";
+import type { Driver } from "../../member/node/driver/driver.ts";
+import type { KvNode } from "../../member/node/kv-node/kv-node.ts";
+import type { HardState } from "../../raft/effects.ts";
+import type { Entry } from "../../raft/entry.ts";
+import type { LogStore, LogWrite } from "../../raft/ports/log-store.ts";
+import type { NodeIdentity, OpenedStorage } from "../../raft/ports/storage-engine.ts";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { DiskContents } from "../../store/storage/testing/simulated-disk.ts";
+import type { NodeMirror } from "../checkers/node-mirror.ts";
+import type { CopyLevel, NodeDisk } from "../disk/node-disk.ts";
+import { Process } from "../world/process.ts";
+import { type ClockState, ProcessClock } from "../world/process-clock.ts";
+import type { MemberProgram } from "./member-program.ts";
 import {
   addressOf,
   CLUSTER_ID,
@@ -26,12 +21,12 @@ import {
   classifyPageExit,
   identityOf,
   isInjected,
-} from "./node-outside.js";
-import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
-import type { ObservedPages } from "./observed-pages.js";
-import { PendingDirectory } from "./pending-directory.js";
-import { keepSnapshot, type PulledSnapshot, pullSnapshot } from "./pull-snapshot.js";
-import { startSimulated } from "./start-simulated.js";
+} from "./node-outside.ts";
+import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.ts";
+import type { ObservedPages } from "./observed-pages.ts";
+import { PendingDirectory } from "./pending-directory.ts";
+import { keepSnapshot, type PulledSnapshot, pullSnapshot } from "./pull-snapshot.ts";
+import { startSimulated } from "./start-simulated.ts";
 
 /** One member: the production driver and a state machine, in a restartable process. */
 export class SimulatedNode {

@@ -1,18 +1,21 @@
 import { crc32 } from "node:zlib";
-import type { EngineError, NodeIdentity } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { greeter, kvStamps, type Member, type PeerWay, startMember } from "@d-engine/node";
-import { findMiscountedFile } from "../checkers/stored-pages.js";
-import type { PagedStart } from "../swarm/page-plan.js";
-import type { Process } from "../world/process.js";
-import { ProcessClock } from "../world/process-clock.js";
-import { channelsOf, connecting, MemberProgram } from "./member-program.js";
-import { loggerOf, rejectionError } from "./node-outside.js";
-import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.js";
-import type { ObservedPages } from "./observed-pages.js";
-import { type ObservedStorage, observeStorage } from "./observed-storage.js";
-import { type OpenedDirectory, openOrRejoin } from "./open-or-rejoin.js";
-import type { SimulatedNode } from "./simulated-node.js";
+import type { EngineError } from "../../base/errors.ts";
+import { kvStamps } from "../../member/node/kv-node/kv-stamps.ts";
+import { greeter } from "../../member/node/members/greeter.ts";
+import { type Member, type PeerWay, startMember } from "../../member/node/members/start-member.ts";
+import type { NodeIdentity } from "../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import { findMiscountedFile } from "../checkers/stored-pages.ts";
+import type { PagedStart } from "../swarm/page-plan.ts";
+import type { Process } from "../world/process.ts";
+import { ProcessClock } from "../world/process-clock.ts";
+import { channelsOf, connecting, MemberProgram } from "./member-program.ts";
+import { loggerOf, rejectionError } from "./node-outside.ts";
+import type { Directory, ObservedMachine, SimulatedNodeSetup } from "./node-setup.ts";
+import type { ObservedPages } from "./observed-pages.ts";
+import { type ObservedStorage, observeStorage } from "./observed-storage.ts";
+import { type OpenedDirectory, openOrRejoin } from "./open-or-rejoin.ts";
+import type { SimulatedNode } from "./simulated-node.ts";
 
 /** The number of applied entries between state comparisons. */
 const stateHashEvery = 64;

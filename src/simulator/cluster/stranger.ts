@@ -1,6 +1,6 @@
-import type { NodeId } from "@d-engine/core";
-import { type Checker, Witness } from "../checkers/witness.js";
-import type { SimulatedNodeSetup } from "./node-setup.js";
+import type { NodeId } from "../../base/ids.ts";
+import { type Checker, Witness } from "../checkers/witness.ts";
+import type { SimulatedNodeSetup } from "./node-setup.ts";
 
 export const STRANGER_CLUSTER_ID = "f".repeat(32);
 /** The prefix of every value that the foreign cluster's clients write. */

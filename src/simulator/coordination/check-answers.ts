@@ -1,9 +1,9 @@
-import type { KeyRange } from "@d-engine/client";
-import type { JournalEntry } from "../checkers/equal-stores.js";
-import { toName } from "../workload/call.js";
-import type { SeenRange, SeenTxn } from "./observations.js";
-import type { Past } from "./past.js";
-import { PROGRAM_PREFIX } from "./program.js";
+import type { KeyRange } from "../../client/api/kv/range.ts";
+import type { JournalEntry } from "../checkers/equal-stores.ts";
+import { toName } from "../workload/call.ts";
+import type { SeenRange, SeenTxn } from "./observations.ts";
+import type { Past } from "./past.ts";
+import { PROGRAM_PREFIX } from "./program.ts";
 
 /**
  * Checks that a successful transaction was applied during its call with the reported outcome, and

@@ -1,6 +1,6 @@
-import { decodeWriteCommand } from "@d-engine/codec";
-import type { JournalEntry } from "../checkers/equal-stores.js";
-import type { SeenExpiringKey } from "./observations.js";
+import { decodeWriteCommand } from "../../wire/codec/write-command-decoder.ts";
+import type { JournalEntry } from "../checkers/equal-stores.ts";
+import type { SeenExpiringKey } from "./observations.ts";
 
 /** The fastest rate of a simulated clock, relative to world time. */
 const rateMax = 1.05;

@@ -1,7 +1,7 @@
-import type { KeyRecord, WatchEvent } from "@d-engine/client";
-import { shownLease, type TwinEvent, type TwinRecord } from "../twin/twin-record.js";
-import { toName } from "../workload/call.js";
-import type { SeenWatch } from "./observations.js";
+import type { KeyRecord, WatchEvent } from "../../client/api/watch-types.ts";
+import { shownLease, type TwinEvent, type TwinRecord } from "../twin/twin-record.ts";
+import { toName } from "../workload/call.ts";
+import type { SeenWatch } from "./observations.ts";
 
 /** The ground truth that watches are checked against. */
 export interface WatchTruth {

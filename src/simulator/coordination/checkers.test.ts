@@ -1,13 +1,13 @@
-import type { WatchBatch, WatchEvent } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import type { JournalEntry } from "../checkers/equal-stores.js";
-import { pairOf, type TwinEvent, type TwinRecord } from "../twin/twin-record.js";
-import { toBytes } from "../workload/call.js";
-import { rangeFault, txnFault } from "./check-answers.js";
-import { expiryFault } from "./check-expiry.js";
-import { firstUndelivered, type WatchTruth, watchFault } from "./check-watches.js";
-import type { SeenExpiringKey, SeenRange, SeenTxn, SeenWatch } from "./observations.js";
-import { Past } from "./past.js";
+import type { WatchBatch, WatchEvent } from "../../client/index.ts";
+import type { JournalEntry } from "../checkers/equal-stores.ts";
+import { pairOf, type TwinEvent, type TwinRecord } from "../twin/twin-record.ts";
+import { toBytes } from "../workload/call.ts";
+import { rangeFault, txnFault } from "./check-answers.ts";
+import { expiryFault } from "./check-expiry.ts";
+import { firstUndelivered, type WatchTruth, watchFault } from "./check-watches.ts";
+import type { SeenExpiringKey, SeenRange, SeenTxn, SeenWatch } from "./observations.ts";
+import { Past } from "./past.ts";
 
 function recordOf(value: string, revision: number, version = 1): TwinRecord {
   return {

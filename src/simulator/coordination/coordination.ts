@@ -1,14 +1,14 @@
-import type { JournalEntry } from "../checkers/equal-stores.js";
-import type { Cluster } from "../cluster/cluster.js";
-import { rangeFault, txnFault } from "./check-answers.js";
-import { expiriesOf, expiryFault } from "./check-expiry.js";
-import { firstUndelivered, watchFault } from "./check-watches.js";
-import { runLessee } from "./lessee.js";
-import { Observations } from "./observations.js";
-import { Past } from "./past.js";
-import { Program } from "./program.js";
-import { runWatcher } from "./watcher.js";
-import { runWriter } from "./writer.js";
+import type { JournalEntry } from "../checkers/equal-stores.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { rangeFault, txnFault } from "./check-answers.ts";
+import { expiriesOf, expiryFault } from "./check-expiry.ts";
+import { firstUndelivered, watchFault } from "./check-watches.ts";
+import { runLessee } from "./lessee.ts";
+import { Observations } from "./observations.ts";
+import { Past } from "./past.ts";
+import { Program } from "./program.ts";
+import { runWatcher } from "./watcher.ts";
+import { runWriter } from "./writer.ts";
 
 /** The maximum delay of an expiry while there is a leader. */
 const lateMsMax = 1_000;

@@ -1,16 +1,11 @@
-import {
-  type Compare,
-  encodeKvWrite,
-  type KvCommand,
-  type PutCommand,
-  type RangeQuery,
-  Slab,
-  type TxnOperation,
-} from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { WriteOutcome } from "@d-engine/kv";
-import { toBytes } from "../workload/call.js";
-import { type Ended, PROGRAM_PREFIX, type Program } from "./program.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { WriteOutcome } from "../../store/kv/write-outcome.ts";
+import type { Compare, KvCommand, RangeQuery, TxnOperation } from "../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { toBytes } from "../workload/call.ts";
+import { type Ended, PROGRAM_PREFIX, type Program } from "./program.ts";
 
 /** Lease ids chosen by etcd clients. There are only a few, so that programs collide. */
 const aliases = [-1n, 2n ** 52n, 2n ** 63n - 1n];

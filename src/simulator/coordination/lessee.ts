@@ -1,7 +1,7 @@
-import type { Lease } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import type { SeenExpiringKey } from "./observations.js";
-import { PROGRAM_PREFIX, type Program } from "./program.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Lease } from "../../client/api/kv/lease.ts";
+import type { SeenExpiringKey } from "./observations.ts";
+import { PROGRAM_PREFIX, type Program } from "./program.ts";
 
 /** Creates expiring keys, using TTL puts and leases that are kept alive for a while. */
 export async function runLessee(program: Program): Promise<void> {

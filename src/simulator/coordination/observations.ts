@@ -1,5 +1,7 @@
-import type { KeyRange, TxnResult, WatchBatch, WatchEvent } from "@d-engine/client";
-import type { Ended } from "./program.js";
+import type { KeyRange } from "../../client/api/kv/range.ts";
+import type { TxnResult } from "../../client/api/kv/txn.ts";
+import type { WatchBatch, WatchEvent } from "../../client/api/watch-types.ts";
+import type { Ended } from "./program.ts";
 
 /** A transaction, identified by the value that it writes. */
 export interface SeenTxn {

@@ -1,4 +1,4 @@
-import type { TwinEvent, TwinRecord } from "../twin/twin-record.js";
+import type { TwinEvent, TwinRecord } from "../twin/twin-record.ts";
 
 /** Reconstructs the reference model's state at any revision from its events. */
 export class Past {

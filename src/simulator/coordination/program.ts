@@ -1,11 +1,11 @@
-import type { RemoteClient } from "@d-engine/client";
-import { connectLazilyOver } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { SimulatedTransport } from "../client/simulated-transport.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Prng } from "../prng.js";
-import { WorldClock } from "../world/world-clock.js";
-import type { Observations } from "./observations.js";
+import { isEngineError } from "../../base/errors.ts";
+import { connectLazilyOver } from "../../client/remote/connect.ts";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import { SimulatedTransport } from "../client/simulated-transport.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Prng } from "../prng.ts";
+import { WorldClock } from "../world/world-clock.ts";
+import type { Observations } from "./observations.ts";
 
 /** The prefix of all keys that programs write. The basic key-value clients use other keys. */
 export const PROGRAM_PREFIX = "p/";

@@ -1,7 +1,7 @@
-import type { Watch } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
-import type { SeenWatch } from "./observations.js";
-import { PROGRAM_PREFIX, type Program } from "./program.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Watch } from "../../client/api/watch-types.ts";
+import type { SeenWatch } from "./observations.ts";
+import { PROGRAM_PREFIX, type Program } from "./program.ts";
 
 /** Watches one random range after another. The last watch stays open until the run ends. */
 export async function runWatcher(program: Program, name: string): Promise<void> {

@@ -1,6 +1,6 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { EtcdWriter } from "./etcd-writer.js";
-import { PROGRAM_PREFIX, type Program } from "./program.js";
+import type { TxnCondition, TxnStep } from "../../client/api/kv/txn-steps.ts";
+import { EtcdWriter } from "./etcd-writer.ts";
+import { PROGRAM_PREFIX, type Program } from "./program.ts";
 
 /** Sequentially runs transactions, range reads, compactions and etcd API writes. */
 export async function runWriter(program: Program): Promise<void> {

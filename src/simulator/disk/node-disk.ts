@@ -1,17 +1,14 @@
 import { crc32 } from "node:zlib";
-import type { OpenedStorage, OpenStorageOptions } from "@d-engine/core";
-import { FileStorage, nodeSha256 } from "@d-engine/storage";
-import {
-  batchOffsets,
-  type DiskContents,
-  type DiskOperation,
-  entryBefore,
-  SimulatedDisk,
-} from "@d-engine/storage/testing";
-import type { Prng } from "../prng.js";
-import type { Process } from "../world/process.js";
-import type { ProcessClock } from "../world/process-clock.js";
-import { isPagePath, PageFiles } from "./page-files.js";
+import type { OpenedStorage, OpenStorageOptions } from "../../raft/ports/storage-engine.ts";
+import { FileStorage } from "../../store/storage/file-storage.ts";
+import { nodeSha256 } from "../../store/storage/node/node-sha256.ts";
+import { batchOffsets, entryBefore } from "../../store/storage/testing/batch-offsets.ts";
+import type { DiskOperation } from "../../store/storage/testing/disk-operation.ts";
+import { type DiskContents, SimulatedDisk } from "../../store/storage/testing/simulated-disk.ts";
+import type { Prng } from "../prng.ts";
+import type { Process } from "../world/process.ts";
+import type { ProcessClock } from "../world/process-clock.ts";
+import { isPagePath, PageFiles } from "./page-files.ts";
 
 export interface NodeDiskProfile {
   /** Median duration of a sync, in milliseconds. */

@@ -1,7 +1,7 @@
-import type { Crc32 } from "@d-engine/storage";
-import { decodeRoot } from "@d-engine/storage/internal";
-import type { SimulatedDisk } from "@d-engine/storage/testing";
-import type { Prng } from "../prng.js";
+import type { Crc32 } from "../../store/storage/crc32.ts";
+import { decodeRoot } from "../../store/storage/pages/root-file.ts";
+import type { SimulatedDisk } from "../../store/storage/testing/simulated-disk.ts";
+import type { Prng } from "../prng.ts";
 
 const directory = "/data/pages";
 

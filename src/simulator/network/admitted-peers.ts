@@ -1,7 +1,8 @@
-import type { Message, NodeId } from "@d-engine/core";
-import type { PeerAdmission, Refused } from "@d-engine/node";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
-import type { Process } from "../world/process.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { PeerAdmission, Refused } from "../../member/node/members/peer-admission.ts";
+import type { Message } from "../../raft/message.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../wire/rpc/call-types.ts";
+import type { Process } from "../world/process.ts";
 
 /** A message's sender, as identified by its connection. */
 export interface Sender {

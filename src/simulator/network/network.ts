@@ -1,24 +1,21 @@
-import type {
-  Envelope,
-  Logger,
-  LogIndex,
-  Message,
-  NodeId,
-  TransportListener,
-} from "@d-engine/core";
-import type { PeerWay, PeerWayParts, Refused } from "@d-engine/node";
-import type { CallHeaders } from "@d-engine/rpc";
-import type { Prng } from "../prng.js";
-import type { Process } from "../world/process.js";
-import type { World } from "../world/world.js";
-import { type AdmittedPeers, receivedOf, type Sender } from "./admitted-peers.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import type { Refused } from "../../member/node/members/peer-admission.ts";
+import type { PeerWay, PeerWayParts } from "../../member/node/members/start-member.ts";
+import type { Envelope, Message } from "../../raft/message.ts";
+import type { TransportListener } from "../../raft/ports/transport.ts";
+import type { CallHeaders } from "../../wire/rpc/call-types.ts";
+import type { Prng } from "../prng.ts";
+import type { Process } from "../world/process.ts";
+import type { World } from "../world/world.ts";
+import { type AdmittedPeers, receivedOf, type Sender } from "./admitted-peers.ts";
 import {
   type NetworkCounters,
   type NetworkFaults,
   type NetworkProfile,
   NO_FAULTS,
-} from "./network-profile.js";
-import { type AddressLink, ProcessPeers } from "./process-peers.js";
+} from "./network-profile.ts";
+import { type AddressLink, ProcessPeers } from "./process-peers.ts";
 
 /** A message in flight. */
 export interface Parcel {

@@ -1,7 +1,12 @@
-import type { Logger, LogIndex, Member, NodeId } from "@d-engine/core";
-import { isSameAddress, PeerAdmission, PeerLinks, type PeerWayParts } from "@d-engine/node";
-import type { Process } from "../world/process.js";
-import { AdmittedPeers } from "./admitted-peers.js";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { Logger } from "../../base/ports/logger.ts";
+import { isSameAddress } from "../../member/node/members/member-place.ts";
+import { PeerAdmission } from "../../member/node/members/peer-admission.ts";
+import { PeerLinks } from "../../member/node/members/peer-links.ts";
+import type { PeerWayParts } from "../../member/node/members/start-member.ts";
+import type { Member } from "../../raft/membership/configuration.ts";
+import type { Process } from "../world/process.ts";
+import { AdmittedPeers } from "./admitted-peers.ts";
 
 /** A process's link to a member at one of its known addresses. */
 export interface AddressLink {

@@ -1,10 +1,11 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { expectUnusedFilesDeleted, findMiscountedFile } from "../checkers/stored-pages.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { ambushPageTask } from "../swarm/page-ambush.js";
-import type { PageTask, Plan } from "../swarm/plan.js";
-import { quietPlan, Script, snapshotPlan, type TrackedCall } from "../testing/script.js";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { expectUnusedFilesDeleted, findMiscountedFile } from "../checkers/stored-pages.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { ambushPageTask } from "../swarm/page-ambush.ts";
+import type { PageTask, Plan } from "../swarm/plan.ts";
+import { quietPlan, Script, snapshotPlan, type TrackedCall } from "../testing/script.ts";
 
 /** Deep trees, values beside their leaves, and a cache of eight pages. */
 const pages = { pageBytes: [256], inlineBytesMax: [16], cachePages: [8] };

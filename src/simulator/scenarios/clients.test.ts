@@ -1,6 +1,6 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { Script } from "../testing/script.js";
+import type { NodeId } from "../../base/ids.ts";
+import { Script } from "../testing/script.ts";
 
 describe("a client under faults", () => {
   it("reports an unknown outcome and does not retry a compare-and-swap whose response is lost", async () => {

@@ -1,7 +1,7 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { Script } from "../testing/script.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { Script } from "../testing/script.ts";
 
 type Two = [SimulatedNode, SimulatedNode];
 

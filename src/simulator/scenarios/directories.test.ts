@@ -1,12 +1,12 @@
-import type { NodeId } from "@d-engine/core";
-import { silentLogger } from "@d-engine/core";
-import { joinCluster } from "@d-engine/node";
 import { describe, expect, it } from "vitest";
-import { channelsOf, connecting } from "../cluster/member-program.js";
-import { instanceIdOf } from "../cluster/node-outside.js";
-import { Script } from "../testing/script.js";
-import { runStrangerClient } from "../workload/stranger-client.js";
-import { WorldClock } from "../world/world-clock.js";
+import type { NodeId } from "../../base/ids.ts";
+import { silentLogger } from "../../base/ports/logger.ts";
+import { joinCluster } from "../../member/node/joining/join-cluster.ts";
+import { channelsOf, connecting } from "../cluster/member-program.ts";
+import { instanceIdOf } from "../cluster/node-outside.ts";
+import { Script } from "../testing/script.ts";
+import { runStrangerClient } from "../workload/stranger-client.ts";
+import { WorldClock } from "../world/world-clock.ts";
 
 describe("a member whose data directory was rolled back", () => {
   it.each([0, 3])(

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { Prng } from "../prng.js";
-import { Script, type TrackedCall } from "../testing/script.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { Prng } from "../prng.ts";
+import { Script, type TrackedCall } from "../testing/script.ts";
 
 const ended = ({ status }: TrackedCall) => status !== "pending";
 const smallSegments = { syncMs: 2, segmentBytes: 8 * 1024 };

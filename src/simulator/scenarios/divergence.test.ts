@@ -1,9 +1,10 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { excuseLoss } from "../after-loss.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { Plan } from "../swarm/plan.js";
-import { Script, snapshotPlan } from "../testing/script.js";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { excuseLoss } from "../after-loss.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { Plan } from "../swarm/plan.ts";
+import { Script, snapshotPlan } from "../testing/script.ts";
 
 type Three = [SimulatedNode, SimulatedNode, SimulatedNode];
 

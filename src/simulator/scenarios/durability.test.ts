@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { Script, type TrackedCall } from "../testing/script.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { Script, type TrackedCall } from "../testing/script.ts";
 
 describe("a cluster under crashes and disk faults", () => {
   it.each(["process", "power"] as const)(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { quietPlan, Script } from "../testing/script.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { quietPlan, Script } from "../testing/script.ts";
 
 const minuteMs = 60_000;
 /** A light workload for long-running scenarios. */

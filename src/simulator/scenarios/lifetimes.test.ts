@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { Script, snapshotPlan } from "../testing/script.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { Script, snapshotPlan } from "../testing/script.ts";
 
 const second = 1_000;
 const day = 24 * 3_600 * second;

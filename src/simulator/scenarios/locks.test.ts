@@ -1,17 +1,14 @@
-import {
-  BackendClient,
-  type KvWriteOutcome,
-  PrimaryClient,
-  RecipeScope,
-  type WriteOptions,
-} from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { backendOver } from "../../../client/src/api/kv/backend.js";
-import { tryLock, withLock } from "../../../coordination/src/index.js";
-import { Script } from "../testing/script.js";
-import { WorldClock } from "../world/world-clock.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import { backendOver } from "../../client/api/kv/backend.ts";
+import { BackendClient } from "../../client/api/kv/backend-client.ts";
+import type { KvWriteOutcome, WriteOptions } from "../../client/api/kv/kv-port.ts";
+import { RecipeScope } from "../../client/api/recipe-scope.ts";
+import { PrimaryClient } from "../../client/api/sessions/primary-client.ts";
+import { tryLock, withLock } from "../../coordination/index.ts";
+import { Script } from "../testing/script.ts";
+import { WorldClock } from "../world/world-clock.ts";
 
 /** Far longer than any test, so only a release can free a lock. */
 const ttlMs = 600_000;

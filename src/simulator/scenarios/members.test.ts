@@ -1,8 +1,8 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { Script, snapshotPlan, type TrackedCall } from "../testing/script.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { Script, snapshotPlan, type TrackedCall } from "../testing/script.ts";
 
 const ids = (...numbers: readonly number[]) => numbers as unknown as readonly NodeId[];
 const remove = (node: SimulatedNode) =>

@@ -1,9 +1,9 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { ANY_NODE } from "../cluster/node-outside.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { MemberMover } from "../swarm/move-members.js";
-import { Script } from "../testing/script.js";
+import type { NodeId } from "../../base/ids.ts";
+import { ANY_NODE } from "../cluster/node-outside.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { MemberMover } from "../swarm/move-members.ts";
+import { Script } from "../testing/script.ts";
 
 /** The member addresses that a node has recorded, in id order. */
 const addressesAt = (node: SimulatedNode) =>

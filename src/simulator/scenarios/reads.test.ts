@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { parcelsOf } from "../testing/message-gate.js";
-import { Script } from "../testing/script.js";
+import { parcelsOf } from "../testing/message-gate.ts";
+import { Script } from "../testing/script.ts";
 
 describe("the read path under faults", () => {
   it.each(["lease", "linearizable"] as const)(

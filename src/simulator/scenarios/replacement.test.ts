@@ -1,7 +1,7 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { quietPlan, Script } from "../testing/script.js";
+import type { NodeId } from "../../base/ids.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { quietPlan, Script } from "../testing/script.ts";
 
 const replaceAfterMs = 2_000;
 

@@ -1,9 +1,9 @@
-import type { AppendEntries } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { Parcel } from "../network/network.js";
-import { type ParcelFilter, parcelsOf } from "../testing/message-gate.js";
-import { quietPlan, Script } from "../testing/script.js";
+import type { AppendEntries } from "../../raft/message.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { Parcel } from "../network/network.ts";
+import { type ParcelFilter, parcelsOf } from "../testing/message-gate.ts";
+import { quietPlan, Script } from "../testing/script.ts";
 
 const range = (term: number, count: number) => Array.from({ length: count }, () => term);
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { parcelsOf } from "../testing/message-gate.js";
-import { Script, snapshotPlan } from "../testing/script.js";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { parcelsOf } from "../testing/message-gate.ts";
+import { Script, snapshotPlan } from "../testing/script.ts";
 
 const count = (script: Script, name: string) => script.cluster.coverage.counts.get(name) ?? 0;
 

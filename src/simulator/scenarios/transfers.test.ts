@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { parcelsOf } from "../testing/message-gate.js";
-import { Script, type TrackedCall } from "../testing/script.js";
+import { parcelsOf } from "../testing/message-gate.ts";
+import { Script, type TrackedCall } from "../testing/script.ts";
 
 const ended = ({ status }: TrackedCall) => status !== "pending";
 

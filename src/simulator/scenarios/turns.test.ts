@@ -1,6 +1,6 @@
-import type { RemoteClient } from "@d-engine/client";
 import { describe, expect, it } from "vitest";
-import { Script } from "../testing/script.js";
+import type { RemoteClient } from "../../client/index.ts";
+import { Script } from "../testing/script.ts";
 
 const keys = 20_000;
 const all = { prefix: "keys/" };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { parcelsOf } from "../testing/message-gate.js";
-import { Script } from "../testing/script.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { parcelsOf } from "../testing/message-gate.ts";
+import { Script } from "../testing/script.ts";
 
 describe("voting under faults", () => {
   it.each(["process", "power"] as const)(

@@ -1,8 +1,8 @@
-import type { RemoteClient, WatchOptions } from "@d-engine/client";
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { Script, snapshotPlan } from "../testing/script.js";
-import { toName } from "../workload/call.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { RemoteClient, WatchOptions } from "../../client/index.ts";
+import { Script, snapshotPlan } from "../testing/script.ts";
+import { toName } from "../workload/call.ts";
 
 interface WatchLog {
   /** Formatted as `REVISION KEY`, with a minus before a deleted key. */

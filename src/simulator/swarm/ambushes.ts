@@ -1,5 +1,5 @@
-import type { RaftStatus } from "@d-engine/core";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
+import type { RaftStatus } from "../../raft/status.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
 
 /** Inspects a node, and returns true once the ambush has fired. */
 export type Ambush = (node: SimulatedNode, status: RaftStatus) => boolean;

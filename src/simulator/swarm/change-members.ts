@@ -1,16 +1,12 @@
-import {
-  assertNever,
-  type EngineErrorCode,
-  isEngineError,
-  type LogIndex,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type NodeId,
-} from "@d-engine/core";
-import type { Cluster } from "../cluster/cluster.js";
-import type { CoverageName } from "../cluster/coverage.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { ClusterPlan, MemberFault } from "./plan.js";
+import { type EngineErrorCode, isEngineError } from "../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { MembershipChange } from "../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../raft/membership/configuration.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { CoverageName } from "../cluster/coverage.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { ClusterPlan, MemberFault } from "./plan.ts";
 
 /** The result of a membership change, as its caller saw it. */
 type Answer =

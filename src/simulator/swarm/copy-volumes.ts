@@ -1,8 +1,8 @@
-import type { DiskContents } from "@d-engine/storage/testing";
-import type { NodeMirror } from "../checkers/node-mirror.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { ClusterPlan, Fault } from "./plan.js";
+import type { DiskContents } from "../../store/storage/testing/simulated-disk.ts";
+import type { NodeMirror } from "../checkers/node-mirror.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { ClusterPlan, Fault } from "./plan.ts";
 
 type CopyFault = Fault & { readonly kind: "setBack" | "twin" };
 

@@ -1,6 +1,6 @@
-import { Prng } from "../prng.js";
-import { drawFault, drawPlan } from "./draw-plan.js";
-import type { Fault, Plan } from "./plan.js";
+import { Prng } from "../prng.ts";
+import { drawFault, drawPlan } from "./draw-plan.ts";
+import type { Fault, Plan } from "./plan.ts";
 
 const frequentKinds = ["wipe", "setBack", "twin", "move", "replace", "crash", "partition"] as const;
 const moreOfEachMax = 4;

@@ -1,7 +1,7 @@
-import type { CoordinationProfile } from "../coordination/profile.js";
-import { Prng } from "../prng.js";
-import { drawMixedLimits } from "./mixed-limits.js";
-import { withPages } from "./page-plan.js";
+import type { CoordinationProfile } from "../coordination/profile.ts";
+import { Prng } from "../prng.ts";
+import { drawMixedLimits } from "./mixed-limits.ts";
+import { withPages } from "./page-plan.ts";
 import type {
   BrokenNode,
   Ending,
@@ -12,7 +12,7 @@ import type {
   Plan,
   SnapshotProfile,
   Workload,
-} from "./plan.js";
+} from "./plan.ts";
 
 export interface PlanLimits {
   readonly faultyMs: number;

@@ -1,14 +1,14 @@
-import { assertNever } from "@d-engine/core";
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { runStrangerClient } from "../workload/stranger-client.js";
-import { Ambushes, ambushAtElection, ambushOf } from "./ambushes.js";
-import { MemberChanger } from "./change-members.js";
-import { VolumeCopier } from "./copy-volumes.js";
-import { MemberMover } from "./move-members.js";
-import { Operator } from "./operator.js";
-import { ambushPageTask } from "./page-ambush.js";
-import type { BrokenNode, ClusterPlan, Fault, PartitionShape } from "./plan.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { runStrangerClient } from "../workload/stranger-client.ts";
+import { Ambushes, ambushAtElection, ambushOf } from "./ambushes.ts";
+import { MemberChanger } from "./change-members.ts";
+import { VolumeCopier } from "./copy-volumes.ts";
+import { MemberMover } from "./move-members.ts";
+import { Operator } from "./operator.ts";
+import { ambushPageTask } from "./page-ambush.ts";
+import type { BrokenNode, ClusterPlan, Fault, PartitionShape } from "./plan.ts";
 
 /** Most bytes of the page files are garbage or cached, so a single flipped bit is rarely read. */
 const pageFlips = 12;

@@ -1,5 +1,5 @@
-import { Prng } from "../prng.js";
-import type { ClusterPlan, MixedLimits } from "./plan.js";
+import { Prng } from "../prng.ts";
+import type { ClusterPlan, MixedLimits } from "./plan.ts";
 
 /** The segment size of a start with lower limits. It allows commands of 4 KiB. */
 export const SMALL_SEGMENT_BYTES = 8 * 1024;

@@ -1,4 +1,4 @@
-import type { SimulatedNode } from "../cluster/simulated-node.js";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
 
 /** Changes nodes' addresses, as container platforms do on restart. */
 export class MemberMover {

@@ -1,16 +1,13 @@
-import type { CallOptions, NodeReport } from "@d-engine/client";
-import { replaceMember } from "@d-engine/client/internal";
-import {
-  EngineError,
-  isEngineError,
-  type LogIndex,
-  type MembershipChange,
-  type NodeId,
-} from "@d-engine/core";
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { WorldClock } from "../world/world-clock.js";
-import type { ClusterPlan } from "./plan.js";
+import { EngineError, isEngineError } from "../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../base/ids.ts";
+import type { NodeReport } from "../../client/api/admin/cluster-admin.ts";
+import type { CallOptions } from "../../client/api/client-types.ts";
+import { replaceMember } from "../../client/remote/admin/replace-member.ts";
+import type { MembershipChange } from "../../raft/entry.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { WorldClock } from "../world/world-clock.ts";
+import type { ClusterPlan } from "./plan.ts";
 
 /** The polling interval, in election timeouts. */
 const pollEvery = 1.5;

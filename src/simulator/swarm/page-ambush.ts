@@ -1,7 +1,7 @@
-import type { DiskOperation } from "@d-engine/storage/testing";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { isPagePath } from "../disk/page-files.js";
-import type { PageTask } from "./plan.js";
+import type { DiskOperation } from "../../store/storage/testing/disk-operation.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { isPagePath } from "../disk/page-files.ts";
+import type { PageTask } from "./plan.ts";
 
 /**
  * Calls `strike` when a node's disk is about to complete the given operation of a task, counting

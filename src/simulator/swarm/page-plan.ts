@@ -1,6 +1,6 @@
-import type { PageSizes } from "@d-engine/kv/internal";
-import { Prng } from "../prng.js";
-import type { Fault, PagesProfile, PageTask, Plan } from "./plan.js";
+import type { PageSizes } from "../../store/kv/pages/pager.ts";
+import { Prng } from "../prng.ts";
+import type { Fault, PagesProfile, PageTask, Plan } from "./plan.ts";
 
 /** How one start of a node keeps its pages. */
 export interface PagedStart {

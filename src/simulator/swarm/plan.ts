@@ -1,8 +1,8 @@
-import type { Consistency } from "@d-engine/client";
-import type { DriverOptions } from "@d-engine/node";
-import type { CoordinationProfile } from "../coordination/profile.js";
-import type { NodeDiskProfile } from "../disk/node-disk.js";
-import type { NetworkProfile } from "../network/network-profile.js";
+import type { Consistency } from "../../client/api/client-types.ts";
+import type { DriverOptions } from "../../member/node/driver/options.ts";
+import type { CoordinationProfile } from "../coordination/profile.ts";
+import type { NodeDiskProfile } from "../disk/node-disk.ts";
+import type { NetworkProfile } from "../network/network-profile.ts";
 
 /** A node id, or 0 for whichever node is the leader when the fault strikes. */
 export type Target = number;

@@ -1,4 +1,4 @@
-import type { Fault, Plan } from "./plan.js";
+import type { Fault, Plan } from "./plan.ts";
 
 /** Whether a smaller plan still fails in the same way. */
 export type StillFails = (plan: Plan) => Promise<boolean>;

@@ -1,5 +1,4 @@
-import type { HistoryOperation } from "../checkers/history.js";
-import { isAcknowledgedWrite, precedes } from "../checkers/history.js";
+import { type HistoryOperation, isAcknowledgedWrite, precedes } from "../checkers/history.ts";
 
 /**
  * A brute-force oracle for the search, for one key and up to about eight operations. Tries every

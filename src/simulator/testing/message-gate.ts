@@ -1,5 +1,5 @@
-import type { Message } from "@d-engine/core";
-import type { Network, Parcel } from "../network/network.js";
+import type { Message } from "../../raft/message.ts";
+import type { Network, Parcel } from "../network/network.ts";
 
 /** Selects messages. */
 export type ParcelFilter = (parcel: Parcel) => boolean;

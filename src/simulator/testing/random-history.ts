@@ -1,5 +1,5 @@
-import type { HistoryOperation } from "../checkers/history.js";
-import type { Prng } from "../prng.js";
+import type { HistoryOperation } from "../checkers/history.ts";
+import type { Prng } from "../prng.ts";
 
 export interface RandomHistoryOptions {
   readonly operations: number;

@@ -1,22 +1,20 @@
-import type { Consistency, RemoteClient } from "@d-engine/client";
-import { connectLazilyOver } from "@d-engine/client/internal";
-import { encodeKvWrite, encodePut, Slab } from "@d-engine/codec";
-import {
-  type Entry,
-  isEngineError,
-  type LogIndex,
-  type MembershipChange,
-  type NodeId,
-  type RaftStatus,
-  type Term,
-} from "@d-engine/core";
 import { expect } from "vitest";
-import { SimulatedTransport } from "../client/simulated-transport.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { Run } from "../run.js";
-import type { Plan } from "../swarm/plan.js";
-import { WorldClock } from "../world/world-clock.js";
-import { MessageGate } from "./message-gate.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { LogIndex, NodeId, Term } from "../../base/ids.ts";
+import type { Consistency } from "../../client/api/client-types.ts";
+import { connectLazilyOver } from "../../client/remote/connect.ts";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import type { Entry, MembershipChange } from "../../raft/entry.ts";
+import type { RaftStatus } from "../../raft/status.ts";
+import { encodePut } from "../../wire/codec/put-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { SimulatedTransport } from "../client/simulated-transport.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { Run } from "../run.ts";
+import type { Plan } from "../swarm/plan.ts";
+import { WorldClock } from "../world/world-clock.ts";
+import { MessageGate } from "./message-gate.ts";
 
 /** The default plan for scripts: three nodes, two clients and no faults. */
 export const quietPlan: Plan = {

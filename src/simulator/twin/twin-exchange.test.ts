@@ -1,13 +1,18 @@
-import { encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
-import type { ExchangeCommand, ExchangeStep } from "@d-engine/codec/internal";
-import { exchangeResultIn } from "@d-engine/codec/internal";
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { toBytes, toName } from "../workload/call.js";
-import { describeResult } from "./twin-record.js";
-import { TwinStore } from "./twin-store.js";
+import type { LogIndex } from "../../base/ids.ts";
+import { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
+import {
+  type ExchangeCommand,
+  type ExchangeStep,
+  exchangeResultIn,
+} from "../../wire/codec/exchange.ts";
+import type { KvCommand } from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { toBytes, toName } from "../workload/call.ts";
+import { describeResult } from "./twin-record.ts";
+import { TwinStore } from "./twin-store.ts";
 
 const ids = ["a", "b", "c", "\xc3\xa9 /"];
 const key = fc.constantFrom(

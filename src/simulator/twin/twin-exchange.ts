@@ -7,9 +7,9 @@ import type {
   ExchangeTake,
   ExchangeTrim,
   TakenEntry,
-} from "@d-engine/codec/internal";
-import { toBytes, toName } from "../workload/call.js";
-import type { TwinRecord } from "./twin-record.js";
+} from "../../wire/codec/exchange.ts";
+import { toBytes, toName } from "../workload/call.ts";
+import type { TwinRecord } from "./twin-record.ts";
 
 export interface TwinKeys {
   readonly records: ReadonlyMap<string, TwinRecord>;

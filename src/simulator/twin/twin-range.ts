@@ -1,6 +1,6 @@
-import type { KeySpan, RangeQuery, RangeResult } from "@d-engine/codec";
-import { toName } from "../workload/call.js";
-import { pairOf, type TwinRecord } from "./twin-record.js";
+import type { KeySpan, RangeQuery, RangeResult } from "../../wire/codec/kv-command.ts";
+import { toName } from "../workload/call.ts";
+import { pairOf, type TwinRecord } from "./twin-record.ts";
 
 /**
  * Returns a span's keys in order. Simulated keys are ASCII, so string order is byte order. Only a

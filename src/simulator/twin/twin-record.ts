@@ -1,7 +1,7 @@
-import type { CommandResult, KvPair, TxnResult } from "@d-engine/codec";
-import type { ExchangeResult } from "@d-engine/codec/internal";
-import { assertNever } from "@d-engine/core";
-import { toBytes, toName } from "../workload/call.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { ExchangeResult } from "../../wire/codec/exchange.ts";
+import type { CommandResult, KvPair, TxnResult } from "../../wire/codec/kv-command.ts";
+import { toBytes, toName } from "../workload/call.ts";
 
 /** A key's record in the reference model. Values are stored as attempt names. */
 export interface TwinRecord {

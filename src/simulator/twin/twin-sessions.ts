@@ -1,5 +1,5 @@
-import type { SessionMark } from "@d-engine/codec";
-import { readValuesMark, type TwinOutcome } from "./twin-record.js";
+import type { SessionMark } from "../../wire/codec/kv-command.ts";
+import { readValuesMark, type TwinOutcome } from "./twin-record.ts";
 
 interface TwinSession {
   acknowledged: number;

@@ -1,17 +1,18 @@
-import {
-  decodeWriteCommand,
-  type KeySpan,
-  type PutCommand,
-  type TxnCommand,
-  type TxnOperation,
-  type TxnOperationResult,
-  type WriteCommand,
-} from "@d-engine/codec";
-import { type AddCommand, type ExchangeCommand, emptyExchange } from "@d-engine/codec/internal";
-import { assertNever } from "@d-engine/core";
-import { toName } from "../workload/call.js";
-import { TwinExchange } from "./twin-exchange.js";
-import { keysIn, readTwinRange } from "./twin-range.js";
+import { assertNever } from "../../base/invariant.ts";
+import { type ExchangeCommand, emptyExchange } from "../../wire/codec/exchange.ts";
+import type {
+  AddCommand,
+  KeySpan,
+  TxnCommand,
+  TxnOperation,
+  TxnOperationResult,
+} from "../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import type { WriteCommand } from "../../wire/codec/write-command.ts";
+import { decodeWriteCommand } from "../../wire/codec/write-command-decoder.ts";
+import { toName } from "../workload/call.ts";
+import { TwinExchange } from "./twin-exchange.ts";
+import { keysIn, readTwinRange } from "./twin-range.ts";
 import {
   describeResult,
   implicitLeaseIdsFrom,
@@ -20,9 +21,9 @@ import {
   type TwinEvent,
   type TwinOutcome,
   type TwinRecord,
-} from "./twin-record.js";
-import { TwinSessions } from "./twin-sessions.js";
-import { planTwinTxn, type TwinTxnPlan } from "./twin-txn.js";
+} from "./twin-record.ts";
+import { TwinSessions } from "./twin-sessions.ts";
+import { planTwinTxn, type TwinTxnPlan } from "./twin-txn.ts";
 
 interface TwinLease {
   readonly ttlMs: number;

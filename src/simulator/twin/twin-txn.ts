@@ -1,13 +1,13 @@
 import type {
   Compare,
   DeleteRangeCommand,
-  PutCommand,
   RangeQuery,
   TxnCommand,
-} from "@d-engine/codec";
-import { toName } from "../workload/call.js";
-import { keysIn } from "./twin-range.js";
-import { shownLease, type TwinRecord } from "./twin-record.js";
+} from "../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import { toName } from "../workload/call.ts";
+import { keysIn } from "./twin-range.ts";
+import { shownLease, type TwinRecord } from "./twin-record.ts";
 
 /** The branches that a transaction and its nested ones take, decided before any writes. */
 export interface TwinTxnPlan {

@@ -1,5 +1,5 @@
-import type { Consistency } from "@d-engine/client";
-import type { HistoryOperation } from "../checkers/history.js";
+import type { Consistency } from "../../client/api/client-types.ts";
+import type { HistoryOperation } from "../checkers/history.ts";
 
 /** An operation that a client is about to send. */
 export type Request = Pick<HistoryOperation, "op" | "key" | "value" | "expect"> & {

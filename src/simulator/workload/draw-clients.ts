@@ -1,11 +1,11 @@
-import type { HistoryOperation } from "../checkers/history.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Prng } from "../prng.js";
-import { brokenOf } from "../run-helpers.js";
-import type { Caller } from "./call.js";
-import { EmbeddedCaller } from "./embedded-caller.js";
-import { RoutedCaller } from "./routed-caller.js";
-import { SimulatedClient } from "./simulated-client.js";
+import type { HistoryOperation } from "../checkers/history.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Prng } from "../prng.ts";
+import { brokenOf } from "../run-helpers.ts";
+import type { Caller } from "./call.ts";
+import { EmbeddedCaller } from "./embedded-caller.ts";
+import { RoutedCaller } from "./routed-caller.ts";
+import { SimulatedClient } from "./simulated-client.ts";
 
 /**
  * Creates a run's clients, which record into `history`. Half of the remote clients share a node's

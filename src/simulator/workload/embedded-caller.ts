@@ -1,10 +1,10 @@
-import { isEngineError } from "@d-engine/core";
-import type { Cluster } from "../cluster/cluster.js";
-import type { MemberProgram } from "../cluster/member-program.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import type { Prng } from "../prng.js";
-import type { Answer, Call, Caller, Request } from "./call.js";
-import { answerOf, perform } from "./perform.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { MemberProgram } from "../cluster/member-program.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import type { Prng } from "../prng.ts";
+import type { Answer, Call, Caller, Request } from "./call.ts";
+import { answerOf, perform } from "./perform.ts";
 
 export interface EmbeddedCallerOptions {
   /** Whether the node forwards leader-only calls. @defaultValue false (the caller follows hints) */

@@ -1,7 +1,7 @@
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { SMALL_SEGMENT_BYTES, segmentBytesAt } from "../swarm/mixed-limits.js";
-import { EmbeddedCaller } from "./embedded-caller.js";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { SMALL_SEGMENT_BYTES, segmentBytesAt } from "../swarm/mixed-limits.ts";
+import { EmbeddedCaller } from "./embedded-caller.ts";
 
 /** Schedules the plan's writes that exceed the limits of a member with small segments. */
 export function planLargeWrites(cluster: Cluster): void {

@@ -1,6 +1,6 @@
-import type { EngineClient } from "@d-engine/client";
-import type { EngineError } from "@d-engine/core";
-import { type Answer, padded, type Request, toBytes, toName } from "./call.js";
+import type { EngineError } from "../../base/errors.ts";
+import type { EngineClient } from "../../client/api/engine-client.ts";
+import { type Answer, padded, type Request, toBytes, toName } from "./call.ts";
 
 /** Performs one operation with a client, and passes on its errors. */
 export async function perform(

@@ -1,12 +1,12 @@
-import type { RemoteClient } from "@d-engine/client";
-import { connectLazilyOver } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { SimulatedTransport } from "../client/simulated-transport.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Prng } from "../prng.js";
-import { WorldClock } from "../world/world-clock.js";
-import type { Answer, Call, Caller, Request } from "./call.js";
-import { answerOf, perform } from "./perform.js";
+import { isEngineError } from "../../base/errors.ts";
+import { connectLazilyOver } from "../../client/remote/connect.ts";
+import type { RemoteClient } from "../../client/remote/remote-client.ts";
+import { SimulatedTransport } from "../client/simulated-transport.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Prng } from "../prng.ts";
+import { WorldClock } from "../world/world-clock.ts";
+import type { Answer, Call, Caller, Request } from "./call.ts";
+import { answerOf, perform } from "./perform.ts";
 
 /** Share of the clients that are behind a proxy, and so replace their operation streams often. */
 const proxyChance = 0.3;

@@ -1,7 +1,7 @@
-import type { HistoryOperation } from "../checkers/history.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { Prng } from "../prng.js";
-import type { Answer, Call, Caller, Request } from "./call.js";
+import type { HistoryOperation } from "../checkers/history.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Prng } from "../prng.ts";
+import type { Answer, Call, Caller, Request } from "./call.ts";
 
 /** Makes sequential calls and records the history. Unique values identify each write attempt. */
 export class SimulatedClient {

@@ -1,11 +1,11 @@
-import { connectLazilyOver } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { SimulatedTransport } from "../client/simulated-transport.js";
-import type { Cluster } from "../cluster/cluster.js";
-import type { SimulatedNode } from "../cluster/simulated-node.js";
-import { STRANGER_CLUSTER_ID, STRANGER_VALUE } from "../cluster/stranger.js";
-import type { ClusterPlan } from "../swarm/plan.js";
-import { WorldClock } from "../world/world-clock.js";
+import { isEngineError } from "../../base/errors.ts";
+import { connectLazilyOver } from "../../client/remote/connect.ts";
+import { SimulatedTransport } from "../client/simulated-transport.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { SimulatedNode } from "../cluster/simulated-node.ts";
+import { STRANGER_CLUSTER_ID, STRANGER_VALUE } from "../cluster/stranger.ts";
+import type { ClusterPlan } from "../swarm/plan.ts";
+import { WorldClock } from "../world/world-clock.ts";
 
 /** Writes made after the foreign node has exited and its address leads to our cluster again. */
 const lateWrites = 2;

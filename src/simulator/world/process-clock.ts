@@ -1,6 +1,6 @@
-import type { Clock, Timer } from "@d-engine/core";
-import type { Prng } from "../prng.js";
-import type { Process } from "./process.js";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { Prng } from "../prng.ts";
+import type { Process } from "./process.ts";
 
 /** How a node's clocks deviate from world time. Faults change this during a run. */
 export interface ClockState {

@@ -1,6 +1,6 @@
-import type { ScheduledEvent } from "./event-queue.js";
-import { defaultPrice, TurnCost, type WorkPrice } from "./turn-cost.js";
-import type { Turn, World } from "./world.js";
+import type { ScheduledEvent } from "./event-queue.ts";
+import { defaultPrice, TurnCost, type WorkPrice } from "./turn-cost.ts";
+import type { Turn, World } from "./world.ts";
 
 /**
  * One incarnation of a node's OS process. All input goes through `enter`, which delays it while the

@@ -1,4 +1,4 @@
-import { stepsDone, type WorkDone, type WorkKind, workDone, workSince } from "@d-engine/core";
+import { stepsDone, type WorkDone, type WorkKind, workDone, workSince } from "../../base/work.ts";
 
 /** The simulated cost of work in a process. */
 export interface WorkPrice {

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "@d-engine/core";
-import type { World } from "./world.js";
+import type { Clock, Timer } from "../../base/ports/clock.ts";
+import type { World } from "./world.ts";
 
 /** The wall-clock start of every simulation: 2023-11-14T22:13:20Z. */
 const epochMs = 1_700_000_000_000;

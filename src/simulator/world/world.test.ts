@@ -1,6 +1,6 @@
 import { createHook } from "node:async_hooks";
 import { expect, it, onTestFinished } from "vitest";
-import { World } from "./world.js";
+import { World } from "./world.ts";
 
 async function stackOfAnEvent() {
   const world = new World();

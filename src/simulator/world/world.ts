@@ -1,7 +1,8 @@
 import { MessageChannel } from "node:worker_threads";
-import { realTime, stepsDone } from "@d-engine/core";
-import { EventQueue, type ScheduledEvent } from "./event-queue.js";
-import { Trace } from "./trace.js";
+import { realTime } from "../../base/timing/real-time.ts";
+import { stepsDone } from "../../base/work.ts";
+import { EventQueue, type ScheduledEvent } from "./event-queue.ts";
+import { Trace } from "./trace.ts";
 
 /** One event-loop iteration of a process: an event, and the promises that it settles. */
 export interface Turn {

@@ -1,9 +1,14 @@
-import { appendStamp, encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
-import { APPLY_AGAIN, type LogIndex, workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, put, scanned, text } from "../test/commands.js";
-import { PagedMachine } from "../test/paged-machine.js";
-import { KvStateMachine, type WriteOutcome } from "./index.js";
+import { applyNext, bytes, put, scanned, text } from "../../../test/kv/commands.ts";
+import { PagedMachine } from "../../../test/kv/paged-machine.ts";
+import type { LogIndex } from "../../base/ids.ts";
+import { workDone, workSince } from "../../base/work.ts";
+import { APPLY_AGAIN } from "../../raft/ports/state-machine.ts";
+import type { KvCommand } from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
+import type { WriteOutcome } from "./write-outcome.ts";
 
 const slab = new Slab();
 const encoded = (command: KvCommand): Uint8Array => encodeKvWrite(slab, command);

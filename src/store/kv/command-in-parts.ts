@@ -1,12 +1,12 @@
-import type { WriteCommand } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { executeInParts } from "./execute.js";
-import type { KvStore } from "./kv-store.js";
-import { KvView } from "./kv-view.js";
-import type { FilePin } from "./pages/file-pins.js";
-import type { InParts } from "./parts.js";
-import type { IndexedState } from "./store-state.js";
-import type { WriteOutcome } from "./write-outcome.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { WriteCommand } from "../../wire/codec/write-command.ts";
+import { executeInParts } from "./execute.ts";
+import type { KvStore } from "./kv-store.ts";
+import { KvView } from "./kv-view.ts";
+import type { FilePin } from "./pages/file-pins.ts";
+import type { InParts } from "./parts.ts";
+import type { IndexedState } from "./store-state.ts";
+import type { WriteOutcome } from "./write-outcome.ts";
 
 /**
  * A large command that is applied in steps, with other work in between. All its changes belong to

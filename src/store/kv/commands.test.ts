@@ -1,7 +1,9 @@
-import type { Compare, PutCommand, TxnCommand, WriteCommand } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { bytes } from "../test/commands.js";
-import { rulesOf } from "./commands.js";
+import { bytes } from "../../../test/kv/commands.ts";
+import type { Compare, TxnCommand } from "../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import type { WriteCommand } from "../../wire/codec/write-command.ts";
+import { rulesOf } from "./commands.ts";
 
 const span = { key: bytes("a"), rangeEnd: undefined };
 const put: PutCommand = { kind: "put", key: span.key, value: bytes("1"), ttlMs: 0 };

@@ -1,46 +1,41 @@
-import {
-  type KeySpan,
-  keyToString,
-  type PutCommand,
-  stringToKey,
-  type TxnCommand,
-  type TxnOperation,
-  type WriteCommand,
-} from "@d-engine/codec";
-import type { ExchangeCommand } from "@d-engine/codec/internal";
-import type { LogIndex } from "@d-engine/core";
-import type { Access } from "./auth/access.js";
-import { changedAuth, problemOf } from "./auth/apply-auth.js";
-import { leaseDenialOf, operationDenialOf, readDenialOf, writeDenialOf } from "./auth/authorize.js";
-import { deniedRoot } from "./auth/denials.js";
-import { checkPut } from "./check/check-put.js";
-import { checkScans } from "./check/check-scans.js";
-import { checkKey, checkSpan, checkValue, refuse } from "./check/check-sizes.js";
-import { checkTxn } from "./check/check-txn.js";
-import { applyExchange } from "./exchange/apply-exchange.js";
-import { checkExchange, hasTtl, keysPut } from "./exchange/check-exchange.js";
-import { applyAdd, COUNTER_BYTES_MAX, firstPutOf, putOfAdd } from "./handlers/add.js";
-import { applyBegin, raisesRevision } from "./handlers/begin.js";
-import { applyCompact } from "./handlers/compact.js";
-import { applyCompareAndSwap } from "./handlers/compare-and-swap.js";
-import { applyDelete } from "./handlers/delete.js";
-import { deleteRangeInParts, keysInSpan } from "./handlers/delete-range.js";
-import { applyPut } from "./handlers/put.js";
-import { isLargeTxn, txnInParts } from "./handlers/txn.js";
-import type { KvStore } from "./kv-store.js";
-import { EXPIRE_LEASES_MAX } from "./leases/bounds.js";
-import { checkLeaseGrant, checkLeaseLimit, checkNamedLease } from "./leases/check-lease.js";
-import { expireInParts } from "./leases/expire.js";
-import { applyLeaseGrant } from "./leases/lease-grant.js";
-import { applyLeaseKeepAlive } from "./leases/lease-keep-alive.js";
-import { leaseRevokeInParts } from "./leases/lease-revoke.js";
-import { refused } from "./leases/lease-store.js";
-import { applyTime } from "./leases/time.js";
-import { type KvLimits, originOf } from "./limits.js";
-import { type InParts, PART_KEYS } from "./parts.js";
-import { type KeyRange, spanRange } from "./prefix-range.js";
-import { hasLease, putGrows, putMayGrow } from "./room/growth.js";
-import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { ExchangeCommand } from "../../wire/codec/exchange.ts";
+import { keyToString, stringToKey } from "../../wire/codec/key-string.ts";
+import type { KeySpan, TxnCommand, TxnOperation } from "../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import type { WriteCommand } from "../../wire/codec/write-command.ts";
+import type { Access } from "./auth/access.ts";
+import { changedAuth, problemOf } from "./auth/apply-auth.ts";
+import { leaseDenialOf, operationDenialOf, readDenialOf, writeDenialOf } from "./auth/authorize.ts";
+import { deniedRoot } from "./auth/denials.ts";
+import { checkPut } from "./check/check-put.ts";
+import { checkScans } from "./check/check-scans.ts";
+import { checkKey, checkSpan, checkValue, refuse } from "./check/check-sizes.ts";
+import { checkTxn } from "./check/check-txn.ts";
+import { applyExchange } from "./exchange/apply-exchange.ts";
+import { checkExchange, hasTtl, keysPut } from "./exchange/check-exchange.ts";
+import { applyAdd, COUNTER_BYTES_MAX, firstPutOf, putOfAdd } from "./handlers/add.ts";
+import { applyBegin, raisesRevision } from "./handlers/begin.ts";
+import { applyCompact } from "./handlers/compact.ts";
+import { applyCompareAndSwap } from "./handlers/compare-and-swap.ts";
+import { applyDelete } from "./handlers/delete.ts";
+import { deleteRangeInParts, keysInSpan } from "./handlers/delete-range.ts";
+import { applyPut } from "./handlers/put.ts";
+import { isLargeTxn, txnInParts } from "./handlers/txn.ts";
+import type { KvStore } from "./kv-store.ts";
+import { EXPIRE_LEASES_MAX } from "./leases/bounds.ts";
+import { checkLeaseGrant, checkLeaseLimit, checkNamedLease } from "./leases/check-lease.ts";
+import { expireInParts } from "./leases/expire.ts";
+import { applyLeaseGrant } from "./leases/lease-grant.ts";
+import { applyLeaseKeepAlive } from "./leases/lease-keep-alive.ts";
+import { leaseRevokeInParts } from "./leases/lease-revoke.ts";
+import { refused } from "./leases/lease-store.ts";
+import { applyTime } from "./leases/time.ts";
+import { type KvLimits, originOf } from "./limits.ts";
+import { type InParts, PART_KEYS } from "./parts.ts";
+import { type KeyRange, spanRange } from "./prefix-range.ts";
+import { hasLease, putGrows, putMayGrow } from "./room/growth.ts";
+import type { WriteOutcome, WriteRefusal } from "./write-outcome.ts";
 
 /** The feature levels that commands need. `node/kv-node/feature-gate.ts` describes all levels. */
 export const BASIC_LEVEL = 1;

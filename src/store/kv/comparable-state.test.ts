@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
-import type { StateSnapshot } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyAs, guardedMachine, local } from "../test/auth-commands.js";
-import { bytes } from "../test/commands.js";
-import { encoded } from "../test/full-operations.js";
-import type { KvStateMachine } from "./kv-state-machine.js";
-import type { StoredOutcome } from "./sessions/stored-outcome.js";
+import { applyAs, guardedMachine, local } from "../../../test/kv/auth-commands.ts";
+import { bytes } from "../../../test/kv/commands.ts";
+import { encoded } from "../../../test/kv/full-operations.ts";
+import type { StateSnapshot } from "../../raft/ports/state-machine.ts";
+import type { KvStateMachine } from "./kv-state-machine.ts";
+import type { StoredOutcome } from "./sessions/stored-outcome.ts";
 
 const session = 7;
 

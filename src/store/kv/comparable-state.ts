@@ -1,5 +1,5 @@
-import type { SessionView } from "./sessions/session-table.js";
-import type { StoreState } from "./store-state.js";
+import type { SessionView } from "./sessions/session-table.ts";
+import type { StoreState } from "./store-state.ts";
 
 /**
  * Returns the part of a state that is equal on all healthy members (rule: stable-outcomes). It omits

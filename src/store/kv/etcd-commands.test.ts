@@ -1,15 +1,15 @@
-import {
-  encodeKvWrite,
-  type KvCommand,
-  type RangeQuery,
-  type RangeResult,
-  Slab,
-  type TxnCommand,
-  type TxnOperation,
-} from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, machineWith, put, text } from "../test/commands.js";
-import { KvStateMachine } from "./index.js";
+import { applyNext, bytes, machineWith, put, text } from "../../../test/kv/commands.ts";
+import type {
+  KvCommand,
+  RangeQuery,
+  RangeResult,
+  TxnCommand,
+  TxnOperation,
+} from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
 
 const slab = new Slab();
 const write = (command: KvCommand) => encodeKvWrite(slab, command);

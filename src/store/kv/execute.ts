@@ -1,13 +1,14 @@
-import type { SessionMark, WriteCommand } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import type { Access } from "./auth/access.js";
-import { denialOf, rulesOf } from "./commands.js";
-import { applyPlainPut } from "./handlers/put.js";
-import type { KvStore } from "./kv-store.js";
-import { refused } from "./leases/lease-store.js";
-import { type InParts, runToCompletion } from "./parts.js";
-import type { PlainPut } from "./plain-put.js";
-import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { SessionMark } from "../../wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../wire/codec/write-command.ts";
+import type { Access } from "./auth/access.ts";
+import { denialOf, rulesOf } from "./commands.ts";
+import { applyPlainPut } from "./handlers/put.ts";
+import type { KvStore } from "./kv-store.ts";
+import { refused } from "./leases/lease-store.ts";
+import { type InParts, runToCompletion } from "./parts.ts";
+import type { PlainPut } from "./plain-put.ts";
+import type { WriteOutcome, WriteRefusal } from "./write-outcome.ts";
 
 /**
  * Executes a committed command. Its timestamp advances the state machine's clock first. A retry

@@ -1,16 +1,16 @@
-import {
-  appendStamp,
-  encodeKvWrite,
-  type KvCommand,
-  type RangeQuery,
-  Slab,
-  type TxnCommand,
-  type TxnOperation,
-} from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, machineWith, put, text } from "../test/commands.js";
-import { type KvEvent, KvStateMachine } from "./index.js";
+import { applyNext, bytes, machineWith, put, text } from "../../../test/kv/commands.ts";
+import { isEngineError } from "../../base/errors.ts";
+import type {
+  KvCommand,
+  RangeQuery,
+  TxnCommand,
+  TxnOperation,
+} from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import type { KvEvent } from "./history/kv-event.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
 
 const slab = new Slab();
 const write = (command: KvCommand) => encodeKvWrite(slab, command);

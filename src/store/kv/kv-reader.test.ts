@@ -1,5 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, del, machineWith, put, scanned, text } from "../test/commands.js";
+import {
+  applyNext,
+  bytes,
+  del,
+  machineWith,
+  put,
+  scanned,
+  text,
+} from "../../../test/kv/commands.ts";
 
 const everyByte = Array.from({ length: 256 }, (_, byte) => String.fromCharCode(byte));
 

@@ -1,7 +1,7 @@
-import { keyToString, stringToKey } from "@d-engine/codec";
-import { prefixRange } from "./prefix-range.js";
-import { recordValue } from "./records/record.js";
-import type { RecordSource } from "./records/record-reader.js";
+import { keyToString, stringToKey } from "../../wire/codec/key-string.ts";
+import { prefixRange } from "./prefix-range.ts";
+import { recordValue } from "./records/record.ts";
+import type { RecordSource } from "./records/record-reader.ts";
 
 export interface KvEntry {
   readonly key: Uint8Array;

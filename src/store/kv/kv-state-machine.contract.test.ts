@@ -1,6 +1,6 @@
-import { bytes, cas, del, put } from "../test/commands.js";
-import { KvStateMachine } from "./index.js";
-import { describeStateMachine } from "./testing/index.js";
+import { bytes, cas, del, put } from "../../../test/kv/commands.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
+import { describeStateMachine } from "./testing/describe-state-machine.ts";
 
 describeStateMachine("KvStateMachine", () => ({
   create: () => new KvStateMachine(),

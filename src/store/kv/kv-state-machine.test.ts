@@ -1,8 +1,19 @@
-import { InvariantViolation, isEngineError, type LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, cas, del, machineWith, put, scanned, text } from "../test/commands.js";
-import { recordsOf } from "../test/operations.js";
-import { KvStateMachine } from "./index.js";
+import {
+  applyNext,
+  bytes,
+  cas,
+  del,
+  machineWith,
+  put,
+  scanned,
+  text,
+} from "../../../test/kv/commands.ts";
+import { recordsOf } from "../../../test/kv/operations.ts";
+import { isEngineError } from "../../base/errors.ts";
+import type { LogIndex } from "../../base/ids.ts";
+import { InvariantViolation } from "../../base/invariant.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
 
 const seven = 7 as LogIndex;
 

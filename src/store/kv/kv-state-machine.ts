@@ -1,68 +1,66 @@
+import { EngineError } from "../../base/errors.ts";
+import type { LogIndex } from "../../base/ids.ts";
+import { InvariantViolation, invariant } from "../../base/invariant.ts";
+import { DamagedPage } from "../../raft/ports/page-store.ts";
+import {
+  APPLY_AGAIN,
+  type StateMachine,
+  type StateRestoration,
+  type StateSnapshot,
+} from "../../raft/ports/state-machine.ts";
+import type { ExchangeCommand } from "../../wire/codec/exchange.ts";
+import { keyToString } from "../../wire/codec/key-string.ts";
 import type {
   ExpireCommand,
   KvQuery,
   KvQueryResult,
   LeaseDeadline,
-  WriteCommand,
-} from "@d-engine/codec";
-import { keyToString } from "@d-engine/codec";
-import type { ExchangeCommand } from "@d-engine/codec/internal";
-import {
-  APPLY_AGAIN,
-  EngineError,
-  InvariantViolation,
-  invariant,
-  type LogIndex,
-  type StateMachine,
-  type StateRestoration,
-  type StateSnapshot,
-} from "@d-engine/core";
-import { DamagedPage } from "@d-engine/core/internal";
-import type { Access } from "./auth/access.js";
-import { AuthState } from "./auth/auth-state.js";
-import { queryDenialOf } from "./auth/authorize.js";
-import { NamedPut } from "./auth/named-put.js";
-import { CommandAdmission } from "./check/command-admission.js";
-import { DamageGuard } from "./check/damage-guard.js";
-import { decodeLogged, decodeProposed } from "./check/decode-command.js";
-import type { CommandDemands } from "./check/demands.js";
-import { CommandInParts } from "./command-in-parts.js";
-import { denialOf, rangesOf, rulesOf } from "./commands.js";
-import { comparableState } from "./comparable-state.js";
-import { takeable } from "./exchange/candidates.js";
-import { execute, executeMarkedPut } from "./execute.js";
-import { applyPlainPut } from "./handlers/put.js";
-import { compactionDue } from "./history/compaction-due.js";
-import { type EventVisitor, eventAllowance } from "./history/kv-event.js";
-import type { RevisionEvents } from "./history/revision-events.js";
-import { compacted } from "./history/revision-refusals.js";
-import { type KvReader, type KvScan, readMulti, readPrefix } from "./kv-reader.js";
-import { KvStore } from "./kv-store.js";
-import { KvView } from "./kv-view.js";
-import type { Lease } from "./leases/lease.js";
-import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
-import { type Overdue, type OverdueQuery, overdueKeys } from "./leases/overdue-keys.js";
-import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.js";
-import { Forest } from "./pages/forest.js";
-import { Pager, type PageSizes } from "./pages/pager.js";
-import type { InParts } from "./parts.js";
-import { PlainLock } from "./plain-lock.js";
-import { PlainPut } from "./plain-put.js";
-import { type KeyRange, spanRange } from "./prefix-range.js";
-import { answerQuery, recordsAt } from "./query/answer-query.js";
-import { QUERY_PART_KEYS } from "./query/select-in-parts.js";
-import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.js";
-import { recordValue } from "./records/record.js";
-import type { IndexedRecords, RecordSource } from "./records/record-reader.js";
-import type { RoomReading } from "./room/memory-quota.js";
-import { readMarkedPut } from "./sessions/marked-put.js";
-import { CheckpointRestoration } from "./snapshot/checkpoint-root.js";
-import { KvRestoration } from "./snapshot/kv-restoration.js";
-import { KvSnapshot } from "./snapshot/kv-snapshot.js";
-import { type StateHash, stateHash } from "./state-hash.js";
-import { StorePages } from "./store-pages.js";
-import type { IndexedState, LeaseNames, ReadSource } from "./store-state.js";
-import type { WriteOutcome, WriteRefusal } from "./write-outcome.js";
+} from "../../wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../wire/codec/write-command.ts";
+import type { Access } from "./auth/access.ts";
+import { AuthState } from "./auth/auth-state.ts";
+import { queryDenialOf } from "./auth/authorize.ts";
+import { NamedPut } from "./auth/named-put.ts";
+import { CommandAdmission } from "./check/command-admission.ts";
+import { DamageGuard } from "./check/damage-guard.ts";
+import { decodeLogged, decodeProposed } from "./check/decode-command.ts";
+import type { CommandDemands } from "./check/demands.ts";
+import { CommandInParts } from "./command-in-parts.ts";
+import { denialOf, rangesOf, rulesOf } from "./commands.ts";
+import { comparableState } from "./comparable-state.ts";
+import { takeable } from "./exchange/candidates.ts";
+import { execute, executeMarkedPut } from "./execute.ts";
+import { applyPlainPut } from "./handlers/put.ts";
+import { compactionDue } from "./history/compaction-due.ts";
+import { type EventVisitor, eventAllowance } from "./history/kv-event.ts";
+import type { RevisionEvents } from "./history/revision-events.ts";
+import { compacted } from "./history/revision-refusals.ts";
+import { type KvReader, type KvScan, readMulti, readPrefix } from "./kv-reader.ts";
+import { KvStore } from "./kv-store.ts";
+import { KvView } from "./kv-view.ts";
+import { type Lease, OWN_LEASE_IDS_FROM } from "./leases/lease.ts";
+import { type Overdue, type OverdueQuery, overdueKeys } from "./leases/overdue-keys.ts";
+import { type KvLimits, type LoweredLimits, resolveKvLimits } from "./limits.ts";
+import { Forest } from "./pages/forest.ts";
+import { Pager, type PageSizes } from "./pages/pager.ts";
+import type { InParts } from "./parts.ts";
+import { PlainLock } from "./plain-lock.ts";
+import { PlainPut } from "./plain-put.ts";
+import { type KeyRange, spanRange } from "./prefix-range.ts";
+import { answerQuery, recordsAt } from "./query/answer-query.ts";
+import { QUERY_PART_KEYS } from "./query/select-in-parts.ts";
+import { leaseListInParts, type RangeSource, rangeInParts } from "./query-in-parts.ts";
+import { recordValue } from "./records/record.ts";
+import type { IndexedRecords, RecordSource } from "./records/record-reader.ts";
+import type { RoomReading } from "./room/memory-quota.ts";
+import { readMarkedPut } from "./sessions/marked-put.ts";
+import { CheckpointRestoration } from "./snapshot/checkpoint-root.ts";
+import { KvRestoration } from "./snapshot/kv-restoration.ts";
+import { KvSnapshot } from "./snapshot/kv-snapshot.ts";
+import { type StateHash, stateHash } from "./state-hash.ts";
+import { StorePages } from "./store-pages.ts";
+import type { IndexedState, LeaseNames, ReadSource } from "./store-state.ts";
+import type { WriteOutcome, WriteRefusal } from "./write-outcome.ts";
 
 /**
  * The replicated key-value store. It applies encoded `d_engine.client.WriteCommand`s and produces

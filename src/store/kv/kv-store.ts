@@ -1,15 +1,15 @@
-import { invariant } from "@d-engine/core";
-import { AuthState } from "./auth/auth-state.js";
-import { History } from "./history/history.js";
-import type { LeaseStore } from "./leases/lease-store.js";
-import { LeaseTable } from "./leases/lease-table.js";
-import { NO_BYTES } from "./pages/bytes.js";
-import { Forest } from "./pages/forest.js";
-import type { Tree } from "./pages/tree.js";
-import { RecordParts } from "./records/record-parts.js";
-import { putRecord, TreeRecords } from "./records/tree-records.js";
-import { SessionTable } from "./sessions/session-table.js";
-import type { IndexedState } from "./store-state.js";
+import { invariant } from "../../base/invariant.ts";
+import { AuthState } from "./auth/auth-state.ts";
+import { History } from "./history/history.ts";
+import type { LeaseStore } from "./leases/lease-store.ts";
+import { LeaseTable } from "./leases/lease-table.ts";
+import { NO_BYTES } from "./pages/bytes.ts";
+import { Forest } from "./pages/forest.ts";
+import type { Tree } from "./pages/tree.ts";
+import { RecordParts } from "./records/record-parts.ts";
+import { putRecord, TreeRecords } from "./records/tree-records.ts";
+import { SessionTable } from "./sessions/session-table.ts";
+import type { IndexedState } from "./store-state.ts";
 
 /** A store's initial contents. The store takes ownership of them. */
 export interface StoreContents {

@@ -1,11 +1,12 @@
-import { invariant, type LogIndex } from "@d-engine/core";
-import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.js";
-import { prefixRange } from "./prefix-range.js";
-import type { KvRecord } from "./records/record.js";
-import type { RecordVisitor } from "./records/record-reader.js";
-import { TreeRecords } from "./records/tree-records.js";
-import { type StateHash, stateHash } from "./state-hash.js";
-import type { StoreState } from "./store-state.js";
+import type { LogIndex } from "../../base/ids.ts";
+import { invariant } from "../../base/invariant.ts";
+import { type KvReader, type KvScan, readMulti, readPrefix, readValue } from "./kv-reader.ts";
+import { prefixRange } from "./prefix-range.ts";
+import type { KvRecord } from "./records/record.ts";
+import type { RecordVisitor } from "./records/record-reader.ts";
+import { TreeRecords } from "./records/tree-records.ts";
+import { type StateHash, stateHash } from "./state-hash.ts";
+import type { StoreState } from "./store-state.ts";
 
 /**
  * An immutable view of the store. It needs no closing, but keeps overwritten data in memory. If the

@@ -3,8 +3,8 @@
 export {
   /** @deprecated Use `runToCompletion`. */
   runToCompletion as wholeOf,
-} from "./parts.js";
+} from "./parts.ts";
 export {
   /** @deprecated Use `MemoryQuota`. */
   MemoryQuota as StoreRoom,
-} from "./room/memory-quota.js";
+} from "./room/memory-quota.ts";

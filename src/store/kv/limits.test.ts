@@ -1,12 +1,8 @@
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import {
-  KV_LIMITS_DEFAULTS,
-  type KvLimits,
-  KvStateMachine,
-  MemoryQuota,
-  resolveKvLimits,
-} from "./index.js";
+import { isEngineError } from "../../base/errors.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
+import { KV_LIMITS_DEFAULTS, type KvLimits, resolveKvLimits } from "./limits.ts";
+import { MemoryQuota } from "./room/memory-quota.ts";
 
 describe("resolveKvLimits", () => {
   it("fills in the defaults and freezes the result", () => {

@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import type { MemoryQuota } from "./room/memory-quota.js";
+import { EngineError } from "../../base/errors.ts";
+import type { MemoryQuota } from "./room/memory-quota.ts";
 
 /**
  * Limits on what one node admits to the log. They are checked at validation, never at apply time:

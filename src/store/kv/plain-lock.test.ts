@@ -1,19 +1,16 @@
-import {
-  appendStamp,
-  encodeEnqueue,
-  encodeKvWrite,
-  type KvCommand,
-  Slab,
-  withSession,
-} from "@d-engine/codec";
 import * as fc from "fast-check";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { guardedMachine } from "../test/auth-commands.js";
-import { applyNext, bytes, del, put } from "../test/commands.js";
-import { seenRecord } from "../test/seen.js";
-import { KvStateMachine, MemoryQuota } from "./index.js";
-import { PlainLock } from "./plain-lock.js";
+import { guardedMachine } from "../../../test/kv/auth-commands.ts";
+import { applyNext, bytes, del, put } from "../../../test/kv/commands.ts";
+import { seenRecord } from "../../../test/kv/seen.ts";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { encodeEnqueue } from "../../wire/codec/enqueue-encoder.ts";
+import type { KvCommand } from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite, withSession } from "../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
+import { PlainLock } from "./plain-lock.ts";
+import { MemoryQuota } from "./room/memory-quota.ts";
 
 const slab = new Slab();
 const stamped = (command: KvCommand) => appendStamp(slab, encodeKvWrite(slab, command), 1);

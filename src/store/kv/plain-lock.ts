@@ -1,10 +1,11 @@
-import { keyToString, type SessionMark } from "@d-engine/codec";
-import { countWork } from "@d-engine/core";
-import type { KvStore } from "./kv-store.js";
-import { OWN_LEASE_IDS_FROM } from "./leases/lease.js";
-import { refused } from "./leases/lease-store.js";
-import type { KvLimits } from "./limits.js";
-import type { WriteOutcome } from "./write-outcome.js";
+import { countWork } from "../../base/work.ts";
+import { keyToString } from "../../wire/codec/key-string.ts";
+import type { SessionMark } from "../../wire/codec/kv-command.ts";
+import type { KvStore } from "./kv-store.ts";
+import { OWN_LEASE_IDS_FROM } from "./leases/lease.ts";
+import { refused } from "./leases/lease-store.ts";
+import type { KvLimits } from "./limits.ts";
+import type { WriteOutcome } from "./write-outcome.ts";
 
 /**
  * Fast path for the two commands of a lock: the transaction of `encodeEnqueue`, and a delete. Either

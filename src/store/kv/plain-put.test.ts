@@ -1,9 +1,10 @@
-import { decodeWriteCommand, type PutCommand } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../tools/checks/thorough.js";
-import { bytes, cas, del, put } from "../test/commands.js";
-import { PlainPut } from "./plain-put.js";
+import { bytes, cas, del, put } from "../../../test/kv/commands.ts";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import type { PutCommand } from "../../wire/codec/put-command.ts";
+import { decodeWriteCommand } from "../../wire/codec/write-command-decoder.ts";
+import { PlainPut } from "./plain-put.ts";
 
 /** Reads a command with `PlainPut` and returns it in the decoder's format. */
 function read(command: Uint8Array): PutCommand | undefined {

@@ -1,4 +1,4 @@
-import { keyToString } from "@d-engine/codec";
+import { keyToString } from "../../wire/codec/key-string.ts";
 
 /**
  * Allocation-free fast path that locates the key and value of a canonically encoded put without a

@@ -1,8 +1,8 @@
-import { keyToString } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { keys, prefixes } from "../test/operations.js";
-import { aboveEveryByte, prefixRange, shortSpan, spanRange } from "./prefix-range.js";
+import { keys, prefixes } from "../../../test/kv/operations.ts";
+import { keyToString } from "../../wire/codec/key-string.ts";
+import { aboveEveryByte, prefixRange, shortSpan, spanRange } from "./prefix-range.ts";
 
 const inside = (key: string, prefix: string, after?: string): boolean => {
   const { from, to } = prefixRange(prefix, after);

@@ -1,5 +1,6 @@
-import { type KeySpan, keyToString } from "@d-engine/codec";
-import { KV_LIMIT_BOUNDS } from "./limits.js";
+import { keyToString } from "../../wire/codec/key-string.ts";
+import type { KeySpan } from "../../wire/codec/kv-command.ts";
+import { KV_LIMIT_BOUNDS } from "./limits.ts";
 
 /**
  * A range of keys, given as strings with one character (U+0000 to U+00FF) per byte, so that string

@@ -1,9 +1,15 @@
-import type { KvQuery, RangeSelection, SelectiveRangeQuery, SortTarget } from "@d-engine/codec";
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import { workDone, workSince } from "@d-engine/core";
 import { beforeAll, describe, expect, it } from "vitest";
-import { applyNext, bytes, del, put } from "../test/commands.js";
-import { KvStateMachine } from "./index.js";
+import { applyNext, bytes, del, put } from "../../../test/kv/commands.ts";
+import { workDone, workSince } from "../../base/work.ts";
+import type {
+  KvQuery,
+  RangeSelection,
+  SelectiveRangeQuery,
+  SortTarget,
+} from "../../wire/codec/kv-command.ts";
+import { Slab } from "../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "./kv-state-machine.ts";
 
 const slab = new Slab();
 const keys = 20_000;

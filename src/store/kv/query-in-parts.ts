@@ -1,3 +1,4 @@
+import { countWork } from "../../base/work.ts";
 import type {
   KvPair,
   KvQueryResult,
@@ -5,15 +6,14 @@ import type {
   RangeSelection,
   SelectedRangeResult,
   SelectiveRangeQuery,
-} from "@d-engine/codec";
-import { countWork } from "@d-engine/core";
-import type { LeaseView } from "./leases/lease-table.js";
-import type { InParts } from "./parts.js";
-import { entryBytes, readRange } from "./query/read-range.js";
-import { QUERY_PART_KEYS, type RecordsInParts, selectInParts } from "./query/select-in-parts.js";
-import { readRecords } from "./query/select-range.js";
-import type { RecordReader } from "./records/record-reader.js";
-import type { IndexedState } from "./store-state.js";
+} from "../../wire/codec/kv-command.ts";
+import type { LeaseView } from "./leases/lease-table.ts";
+import type { InParts } from "./parts.ts";
+import { entryBytes, readRange } from "./query/read-range.ts";
+import { QUERY_PART_KEYS, type RecordsInParts, selectInParts } from "./query/select-in-parts.ts";
+import { readRecords } from "./query/select-range.ts";
+import type { RecordReader } from "./records/record-reader.ts";
+import type { IndexedState } from "./store-state.ts";
 
 /** The store that a range is read from. */
 export interface RangeSource {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { cas, del, machineWith, put } from "../test/commands.js";
+import { cas, del, machineWith, put } from "../../../test/kv/commands.ts";
 
 describe("stateHash", () => {
   it("returns the same hash for the same state, across machines and versions", () => {

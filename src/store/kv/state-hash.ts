@@ -1,9 +1,9 @@
-import { authSnapshotRecords } from "./auth/auth-snapshot.js";
-import { comparableState } from "./comparable-state.js";
-import { leaseSnapshotRecords } from "./leases/lease-snapshot.js";
-import { prefixRange } from "./prefix-range.js";
-import { type KvRecord, recordValue } from "./records/record.js";
-import type { StoreState } from "./store-state.js";
+import { authSnapshotRecords } from "./auth/auth-snapshot.ts";
+import { comparableState } from "./comparable-state.ts";
+import { leaseSnapshotRecords } from "./leases/lease-snapshot.ts";
+import { prefixRange } from "./prefix-range.ts";
+import { type KvRecord, recordValue } from "./records/record.ts";
+import type { StoreState } from "./store-state.ts";
 
 /** A non-cryptographic state hash (16 hex digits) that detects accidental differences. */
 export type StateHash = string & { readonly brand: "StateHash" };

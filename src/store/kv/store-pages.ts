@@ -1,4 +1,4 @@
-import type { LogIndex, StateRestoration, StateSnapshot } from "@d-engine/core";
+import type { LogIndex } from "../../base/ids.ts";
 import type {
   CleaningEffort,
   CleaningPass,
@@ -6,11 +6,12 @@ import type {
   PageFailure,
   PageFlush,
   PageSource,
-} from "@d-engine/core/internal";
-import type { KvStore } from "./kv-store.js";
-import type { Forest } from "./pages/forest.js";
-import type { Pager } from "./pages/pager.js";
-import { CheckpointRoot } from "./snapshot/checkpoint-root.js";
+} from "../../raft/ports/page-store.ts";
+import type { StateRestoration, StateSnapshot } from "../../raft/ports/state-machine.ts";
+import type { KvStore } from "./kv-store.ts";
+import type { Forest } from "./pages/forest.ts";
+import type { Pager } from "./pages/pager.ts";
+import { CheckpointRoot } from "./snapshot/checkpoint-root.ts";
 
 /** The state machine whose store is paged. A restore replaces the store. */
 export interface PagedMachine {

@@ -1,8 +1,8 @@
-import type { AuthState } from "./auth/auth-state.js";
-import type { History, HistoryEvents } from "./history/history.js";
-import type { LeaseTable, LeaseView } from "./leases/lease-table.js";
-import type { IndexedRecords, RecordReader, RecordSource } from "./records/record-reader.js";
-import type { SessionView } from "./sessions/session-table.js";
+import type { AuthState } from "./auth/auth-state.ts";
+import type { History, HistoryEvents } from "./history/history.ts";
+import type { LeaseTable, LeaseView } from "./leases/lease-table.ts";
+import type { IndexedRecords, RecordReader, RecordSource } from "./records/record-reader.ts";
+import type { SessionView } from "./sessions/session-table.ts";
 
 /** The state that ranges and compares read. Valid until the next command. */
 export interface ReadSource {

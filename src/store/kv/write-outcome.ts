@@ -1,5 +1,5 @@
-import type { CommandResult } from "@d-engine/codec";
-import type { EngineErrorCode } from "@d-engine/core";
+import type { EngineErrorCode } from "../../base/errors.ts";
+import type { CommandResult } from "../../wire/codec/kv-command.ts";
 
 /** The result of applying a command, returned to its proposer. Identical on every replica. */
 export interface WriteOutcome {

@@ -2,8 +2,8 @@ import * as fs from "node:fs/promises";
 import * as os from "node:os";
 import * as path from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { nodeFileStorage, openFileStorage } from "./node/open-file-storage.js";
-import { commandEntries, LogSession, openOptions, testIdentity } from "./testing/log-session.js";
+import { nodeFileStorage, openFileStorage } from "./node/open-file-storage.ts";
+import { commandEntries, LogSession, openOptions, testIdentity } from "./testing/log-session.ts";
 
 describe("nodeFileStorage", () => {
   it.each([

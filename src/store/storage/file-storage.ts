@@ -1,38 +1,38 @@
-import {
-  EngineError,
-  type NodeIdentity,
-  type OpenedStorage,
-  type OpenStorageOptions,
-  type SnapshotLabel,
-  type StorageEngine,
-} from "@d-engine/core";
-import { claimDirectory } from "./directory/data-directory.js";
-import { finishExchange } from "./directory/exchange.js";
-import { pathDamage } from "./directory/file-kinds.js";
+import { EngineError } from "../../base/errors.ts";
+import type { SnapshotLabel } from "../../raft/message.ts";
+import type {
+  NodeIdentity,
+  OpenedStorage,
+  OpenStorageOptions,
+  StorageEngine,
+} from "../../raft/ports/storage-engine.ts";
+import { claimDirectory } from "./directory/data-directory.ts";
+import { finishExchange } from "./directory/exchange.ts";
+import { pathDamage } from "./directory/file-kinds.ts";
 import {
   DIRECTORY_FORMAT,
   type IdentityFile,
   readIdentityFile,
   SNAPSHOT_FORMAT,
   writeIdentity,
-} from "./directory/identity-file.js";
-import { StartFile } from "./directory/start-file.js";
-import type { DirectoryLock } from "./file-system.js";
-import { createLog } from "./log/create-log.js";
-import { type FileLog, openFileLog } from "./log/file-log.js";
-import type { LogContext } from "./log/log-context.js";
-import type { LogCounters } from "./log/log-counters.js";
-import type { CoveringSnapshot } from "./log/reconcile-snapshot.js";
-import { type FilePageStore, openPageStore } from "./pages/file-page-store.js";
-import { listPageFiles } from "./pages/find-checkpoint.js";
-import { finishCheckpoint } from "./pages/finish-checkpoint.js";
-import type { PageContext } from "./pages/page-context.js";
-import { type FileSnapshotStore, openSnapshotStore } from "./snapshots/file-snapshot-store.js";
-import { refuseOrphans } from "./snapshots/find-snapshots.js";
-import type { SnapshotContext } from "./snapshots/snapshot-context.js";
-import { checksumName, snapshotName } from "./snapshots/snapshot-name.js";
-import { isNoSpace } from "./storage-errors.js";
-import { type FileStorageOptions, resolveOptions } from "./storage-options.js";
+} from "./directory/identity-file.ts";
+import { StartFile } from "./directory/start-file.ts";
+import type { DirectoryLock } from "./file-system.ts";
+import { createLog } from "./log/create-log.ts";
+import { type FileLog, openFileLog } from "./log/file-log.ts";
+import type { LogContext } from "./log/log-context.ts";
+import type { LogCounters } from "./log/log-counters.ts";
+import type { CoveringSnapshot } from "./log/reconcile-snapshot.ts";
+import { type FilePageStore, openPageStore } from "./pages/file-page-store.ts";
+import { listPageFiles } from "./pages/find-checkpoint.ts";
+import { finishCheckpoint } from "./pages/finish-checkpoint.ts";
+import type { PageContext } from "./pages/page-context.ts";
+import { type FileSnapshotStore, openSnapshotStore } from "./snapshots/file-snapshot-store.ts";
+import { refuseOrphans } from "./snapshots/find-snapshots.ts";
+import type { SnapshotContext } from "./snapshots/snapshot-context.ts";
+import { checksumName, snapshotName } from "./snapshots/snapshot-name.ts";
+import { isNoSpace } from "./storage-errors.ts";
+import { type FileStorageOptions, resolveOptions } from "./storage-options.ts";
 
 /**
  * A data directory on a file system, containing `identity.json`, `lock/`, `log/`, `pages/` and `snapshots/`.

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { SerialQueue } from "./serial-queue.js";
+import { SerialQueue } from "./serial-queue.ts";
 
 it("runs tasks in order, starts the first immediately, and queues tasks submitted by a running task", async () => {
   const turns = new SerialQueue();

@@ -1,4 +1,4 @@
-import type { FileSystem } from "./file-system.js";
+import type { FileSystem } from "./file-system.ts";
 
 /**
  * Helpers for small files that are replaced atomically, such as an identity or a checksum. They

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { storageError } from "./storage-errors.js";
+import { storageError } from "./storage-errors.ts";
 
 it.each([
   { errno: "EIO", blamesDisk: true },

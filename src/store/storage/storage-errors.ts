@@ -1,5 +1,6 @@
-import { EngineError, errnoOf, InvariantViolation } from "@d-engine/core";
-import { isResourceShortage } from "@d-engine/core/internal";
+import { errnoOf, isResourceShortage } from "../../base/errno.ts";
+import { EngineError } from "../../base/errors.ts";
+import { InvariantViolation } from "../../base/invariant.ts";
 
 export { errnoOf, isResourceShortage };
 

@@ -1,14 +1,16 @@
-import { type Clock, EngineError, integer, problemOf, type SettingRules } from "@d-engine/core";
-import type { Crc32 } from "./crc32.js";
-import { LOG_NAME, PAGES_NAME, SNAPSHOTS_NAME } from "./directory/data-directory.js";
-import type { FileSystem } from "./file-system.js";
-import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "./format/log-format.js";
-import type { LogContext } from "./log/log-context.js";
-import { LogCounters } from "./log/log-counters.js";
-import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "./log/segment-sizes.js";
-import type { PageContext } from "./pages/page-context.js";
-import type { NewSha256 } from "./sha256.js";
-import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Clock } from "../../base/ports/clock.ts";
+import { integer, problemOf, type SettingRules } from "../../base/settings/setting-rule.ts";
+import type { Crc32 } from "./crc32.ts";
+import { LOG_NAME, PAGES_NAME, SNAPSHOTS_NAME } from "./directory/data-directory.ts";
+import type { FileSystem } from "./file-system.ts";
+import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "./format/log-format.ts";
+import type { LogContext } from "./log/log-context.ts";
+import { LogCounters } from "./log/log-counters.ts";
+import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "./log/segment-sizes.ts";
+import type { PageContext } from "./pages/page-context.ts";
+import type { NewSha256 } from "./sha256.ts";
+import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.ts";
 
 /** The dependencies of a `FileStorage`. `nodeFileStorage` supplies them for Node.js. */
 export interface FileStorageOptions extends FileStorageTuning {

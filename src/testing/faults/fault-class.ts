@@ -1,4 +1,4 @@
-import type { FaultKind } from "@d-engine/simulator";
+import type { FaultKind } from "../../simulator/swarm/plan.ts";
 
 /**
  * A class of faults that a simulation can inject at random.

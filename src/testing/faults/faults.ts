@@ -1,12 +1,9 @@
-import {
-  type Cluster,
-  type ClusterPlan,
-  drawFault,
-  type Fault,
-  FaultInjector,
-  type Prng,
-} from "@d-engine/simulator";
-import { FAULT_CLASSES, type FaultClass, faultClassOf, faultKinds } from "./fault-class.js";
+import type { Cluster } from "../../simulator/cluster/cluster.ts";
+import type { Prng } from "../../simulator/prng.ts";
+import { drawFault } from "../../simulator/swarm/draw-plan.ts";
+import { FaultInjector } from "../../simulator/swarm/inject-faults.ts";
+import type { ClusterPlan, Fault } from "../../simulator/swarm/plan.ts";
+import { FAULT_CLASSES, type FaultClass, faultClassOf, faultKinds } from "./fault-class.ts";
 
 export interface InjectedFault {
   /** Virtual time since the start of the simulation. */

@@ -1,6 +1,7 @@
-import { isEngineError } from "@d-engine/core";
-import type { Prng, SimulatedNode } from "@d-engine/simulator";
-import type { Simulation } from "../simulation.js";
+import { isEngineError } from "../../base/errors.ts";
+import type { SimulatedNode } from "../../simulator/cluster/simulated-node.ts";
+import type { Prng } from "../../simulator/prng.ts";
+import type { Simulation } from "../simulation.ts";
 
 /** A command that was applied, with its result. */
 export interface AnsweredCommand {

@@ -1,7 +1,8 @@
-import type { LogIndex, StateMachine } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { forEachSeed } from "../simulate-seeds.js";
-import { type StateMachineOptions, simulateStateMachine } from "./simulate-state-machine.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { StateMachine } from "../../raft/ports/state-machine.ts";
+import { forEachSeed } from "../simulate-seeds.ts";
+import { type StateMachineOptions, simulateStateMachine } from "./simulate-state-machine.ts";
 
 class Sum implements StateMachine<number> {
   lastApplied = 0 as LogIndex;

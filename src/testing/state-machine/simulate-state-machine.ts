@@ -1,12 +1,15 @@
-import { declareCall, isFunction } from "@d-engine/client/internal";
-import { EngineError, type StateMachine } from "@d-engine/core";
-import type { CreateMachine, Prng } from "@d-engine/simulator";
-import { resolveSimulation, type SimulationOptions } from "../simulate-options.js";
-import { Simulation } from "../simulation.js";
-import type { SimulationResult } from "../simulation-result.js";
-import { AppliedRecord } from "./applied-record.js";
-import { type AnsweredCommand, CommandLoad } from "./command-load.js";
-import { WatchedMachine } from "./watched-machine.js";
+import { EngineError } from "../../base/errors.ts";
+import { isFunction } from "../../client/api/arguments/checks.ts";
+import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import type { StateMachine } from "../../raft/ports/state-machine.ts";
+import type { CreateMachine } from "../../simulator/cluster/node-setup.ts";
+import type { Prng } from "../../simulator/prng.ts";
+import { resolveSimulation, type SimulationOptions } from "../simulate-options.ts";
+import { Simulation } from "../simulation.ts";
+import type { SimulationResult } from "../simulation-result.ts";
+import { AppliedRecord } from "./applied-record.ts";
+import { type AnsweredCommand, CommandLoad } from "./command-load.ts";
+import { WatchedMachine } from "./watched-machine.ts";
 
 /** Options for `simulateStateMachine`. */
 export interface StateMachineOptions<Machine extends StateMachine<unknown>>

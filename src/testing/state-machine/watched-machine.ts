@@ -1,6 +1,9 @@
-import type { LogIndex, StateMachine } from "@d-engine/core";
-import { type AppliedEntry, hashBytes, type ObservedMachine } from "@d-engine/simulator";
-import type { AppliedRecord } from "./applied-record.js";
+import type { LogIndex } from "../../base/ids.ts";
+import type { StateMachine } from "../../raft/ports/state-machine.ts";
+import { hashBytes } from "../../simulator/checkers/mirror-log.ts";
+import type { AppliedEntry } from "../../simulator/checkers/witness.ts";
+import type { ObservedMachine } from "../../simulator/cluster/node-setup.ts";
+import type { AppliedRecord } from "./applied-record.ts";
 
 export interface WatchedMachineSetup<Machine extends StateMachine<unknown>> {
   readonly machine: Machine;

@@ -1,7 +1,7 @@
-import { CodecError } from "./codec-error.js";
-import type { Draft } from "./draft.js";
-import type { Reader } from "./reader.js";
-import type { Writer } from "./writer.js";
+import { CodecError } from "./codec-error.ts";
+import type { Draft } from "./draft.ts";
+import type { Reader } from "./reader.ts";
+import type { Writer } from "./writer.ts";
 
 /**
  * Encoded size of a lease alias, the ID that etcd clients use for a lease. An alias is any signed

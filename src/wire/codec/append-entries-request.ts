@@ -1,12 +1,13 @@
-import type { AppendEntries, LogIndex, NodeId, Term } from "@d-engine/core";
-import { type EntryDraft, finishEntries, finishEntry, readEntryDraft } from "./entry-decoder.js";
-import { entrySize, writeEntryFields } from "./entry-encoder.js";
-import { plainEntry } from "./plain-entry.js";
-import { Reader } from "./reader.js";
-import { ITEM_FIELDS_MAX, REQUEST_FIELDS_MAX } from "./request-limits.js";
-import type { Slab } from "./slab.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import type { LogIndex, NodeId, Term } from "../../base/ids.ts";
+import type { AppendEntries } from "../../raft/message.ts";
+import { type EntryDraft, finishEntries, finishEntry, readEntryDraft } from "./entry-decoder.ts";
+import { entrySize, writeEntryFields } from "./entry-encoder.ts";
+import { plainEntry } from "./plain-entry.ts";
+import { Reader } from "./reader.ts";
+import { ITEM_FIELDS_MAX, REQUEST_FIELDS_MAX } from "./request-limits.ts";
+import type { Slab } from "./slab.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /**
  * Codec for `d_engine.server.replication.AppendEntriesRequest`, the wire form of the core's

@@ -1,8 +1,9 @@
-import type { AppendEntriesResponse, AppendResult, LogIndex, NodeId, Term } from "@d-engine/core";
-import { assertNever } from "@d-engine/core";
-import { Reader } from "./reader.js";
-import type { Slab } from "./slab.js";
-import { Writer } from "./writer.js";
+import type { LogIndex, NodeId, Term } from "../../base/ids.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { AppendEntriesResponse, AppendResult } from "../../raft/message.ts";
+import { Reader } from "./reader.ts";
+import type { Slab } from "./slab.ts";
+import { Writer } from "./writer.ts";
 
 /**
  * Codec for `d_engine.server.replication.AppendEntriesResponse`. Fields 100 and above are our

@@ -1,14 +1,15 @@
-import type { AppendEntries, AppendEntriesResponse, NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
+import type { NodeId } from "../../base/ids.ts";
+import type { AppendEntries, AppendEntriesResponse } from "../../raft/message.ts";
 import {
   decodeAppendEntriesRequest,
   encodeAppendEntriesRequest,
-} from "./append-entries-request.js";
+} from "./append-entries-request.ts";
 import {
   decodeAppendEntriesResponse,
   encodeAppendEntriesResponse,
-} from "./append-entries-response.js";
-import { CodecError, UnknownChangeError } from "./codec-error.js";
+} from "./append-entries-response.ts";
+import { CodecError, UnknownChangeError } from "./codec-error.ts";
 
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 

@@ -1,4 +1,4 @@
-import { type Draft, noBytes } from "./draft.js";
+import { type Draft, noBytes } from "./draft.ts";
 import {
   bytesFieldSize,
   flagSize,
@@ -6,13 +6,13 @@ import {
   writeBytesField,
   writeFlag,
   writeOptionalBytes,
-} from "./fields.js";
-import { keyToString, stringToKey } from "./key-string.js";
-import type { AuthChangeKind, AuthCommand, AuthRight } from "./kv-command.js";
-import type { Reader } from "./reader.js";
-import { newerVersion, refuseUnknownField } from "./unknown-field.js";
-import { uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+} from "./fields.ts";
+import { keyToString, stringToKey } from "./key-string.ts";
+import type { AuthChangeKind, AuthCommand, AuthRight } from "./kv-command.ts";
+import type { Reader } from "./reader.ts";
+import { newerVersion, refuseUnknownField } from "./unknown-field.ts";
+import { uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /**
  * Codec for `d_engine.kv.v1.AuthChange`. Like keys, names are strings with one character per byte.

@@ -1,9 +1,9 @@
-import { channelResponseSize, encodeChannelResponse, type HubResponse } from "./channel.js";
-import { writeBytes } from "./fields.js";
-import type { KvQuery, KvQueryResult } from "./kv-command.js";
-import { Slab } from "./slab.js";
-import { delimitedSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import { channelResponseSize, encodeChannelResponse, type HubResponse } from "./channel.ts";
+import { writeBytes } from "./fields.ts";
+import type { KvQuery, KvQueryResult } from "./kv-command.ts";
+import { Slab } from "./slab.ts";
+import { delimitedSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /** The tag of both `Query.channel` and `QueryResult.channel`. */
 export const CHANNEL_TAG = 0x2a;

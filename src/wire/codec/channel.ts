@@ -1,10 +1,10 @@
 /** The messages of `d_engine/kv/v1/channel.proto`, which describes the protocol. */
-import { flagSize, writeBytes, writeFlag, writeHeader } from "./fields.js";
-import { Reader } from "./reader.js";
-import { Slab } from "./slab.js";
-import { bytesToUtf8, utf8Size, writeUtf8 } from "./utf8.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import { flagSize, writeBytes, writeFlag, writeHeader } from "./fields.ts";
+import { Reader } from "./reader.ts";
+import { Slab } from "./slab.ts";
+import { bytesToUtf8, utf8Size, writeUtf8 } from "./utf8.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 export const CHANNEL_NAME_BYTES_MAX = 1_024;
 export const CHANNEL_VALUE_BYTES_MAX = 1024 * 1024;

@@ -1,8 +1,8 @@
-import { client, create, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { encodeReadSuccess, encodeWriteSuccess } from "./client-success-encoder.js";
-import { Slab } from "./slab.js";
+import { client, create, toBinary } from "../proto/index.ts";
+import { encodeReadSuccess, encodeWriteSuccess } from "./client-success-encoder.ts";
+import { Slab } from "./slab.ts";
 
 const bytes = fc.uint8Array({ maxLength: 300, size: "max" });
 const fewBytes = fc.oneof(bytes, fc.constant(new Uint8Array(0)));

@@ -1,6 +1,6 @@
-import type { Slab } from "./slab.js";
-import { varintSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import type { Slab } from "./slab.ts";
+import { varintSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /** The result of a successful `HandleClientWrite` call. `detail` is already encoded. */
 export interface WriteSuccess {

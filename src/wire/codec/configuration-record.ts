@@ -1,18 +1,13 @@
-import {
-  LOG_ORIGIN,
-  type LogId,
-  type Member,
-  type MembershipConfiguration,
-  type NodeId,
-} from "@d-engine/core";
-import { CodecError } from "./codec-error.js";
-import { logIdFieldSize, readLogIdField, writeLogIdField } from "./log-id.js";
-import { nodeStatusNumber, nodeStatusOf } from "./node-status.js";
-import { Reader } from "./reader.js";
-import { newerVersion, refuseUnknownField } from "./unknown-field.js";
-import { bytesToUtf8, utf8Size, writeUtf8 } from "./utf8.js";
-import { delimitedSize, LENGTH_DELIMITED, uintFieldSize, VARINT, varintSize } from "./wire-type.js";
-import { checkNodeId, Writer } from "./writer.js";
+import { LOG_ORIGIN, type LogId, type NodeId } from "../../base/ids.ts";
+import type { Member, MembershipConfiguration } from "../../raft/membership/configuration.ts";
+import { CodecError } from "./codec-error.ts";
+import { logIdFieldSize, readLogIdField, writeLogIdField } from "./log-id.ts";
+import { nodeStatusNumber, nodeStatusOf } from "./node-status.ts";
+import { Reader } from "./reader.ts";
+import { newerVersion, refuseUnknownField } from "./unknown-field.ts";
+import { bytesToUtf8, utf8Size, writeUtf8 } from "./utf8.ts";
+import { delimitedSize, LENGTH_DELIMITED, uintFieldSize, VARINT, varintSize } from "./wire-type.ts";
+import { checkNodeId, Writer } from "./writer.ts";
 
 /**
  * Codec for `d_engine.system.v1.Configuration`, the membership configuration in a snapshot. It

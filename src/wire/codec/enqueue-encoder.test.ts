@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { encodeEnqueue } from "./enqueue-encoder.js";
-import { stringToKey } from "./key-string.js";
-import { newRange } from "./kv-range.js";
-import { Slab } from "./slab.js";
-import { encodeKvWrite } from "./write-marks.js";
+import { encodeEnqueue } from "./enqueue-encoder.ts";
+import { stringToKey } from "./key-string.ts";
+import { newRange } from "./kv-range.ts";
+import { Slab } from "./slab.ts";
+import { encodeKvWrite } from "./write-marks.ts";
 
 const slab = new Slab();
 const none = new Uint8Array(0);

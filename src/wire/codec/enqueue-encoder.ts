@@ -1,9 +1,9 @@
-import { putVarint } from "./direct-fields.js";
-import { copyUnits } from "./key-string.js";
-import type { Slab } from "./slab.js";
-import { varintSize } from "./wire-type.js";
-import { kvCommandTag } from "./write-tags.js";
-import { checkUint64 } from "./writer.js";
+import { putVarint } from "./direct-fields.ts";
+import { copyUnits } from "./key-string.ts";
+import type { Slab } from "./slab.ts";
+import { varintSize } from "./wire-type.ts";
+import { kvCommandTag } from "./write-tags.ts";
+import { checkUint64 } from "./writer.ts";
 
 /** A transaction that adds an empty key to a queue. Its strings must be non-empty ASCII. */
 export interface Enqueue {

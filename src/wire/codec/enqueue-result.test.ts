@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { decodeEnqueueResult, encodeEnqueueResult, enqueueResult } from "./enqueue-result.js";
-import { decodeCommandResult } from "./kv-result-decoder.js";
+import { decodeEnqueueResult, encodeEnqueueResult, enqueueResult } from "./enqueue-result.ts";
+import { decodeCommandResult } from "./kv-result-decoder.ts";
 
 const number = fc.nat(52).chain((bits) => fc.integer({ min: 1, max: 2 ** bits }));
 /** An unknown field at the end makes the general decoder read the bytes. */

@@ -1,6 +1,6 @@
-import { putVarint } from "./direct-fields.js";
-import type { CommandResult } from "./kv-command.js";
-import { varintSize } from "./wire-type.js";
+import { putVarint } from "./direct-fields.ts";
+import type { CommandResult } from "./kv-command.ts";
+import { varintSize } from "./wire-type.ts";
 
 /*
  * Fast paths for the result of a successful `Enqueue`: a put and a count. Both return `undefined`

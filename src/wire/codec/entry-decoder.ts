@@ -1,14 +1,20 @@
-import type { CommandPayload, Entry, LogIndex, NoopPayload, Payload, Term } from "@d-engine/core";
-import { NOOP } from "@d-engine/core";
-import { UnknownChangeError } from "./codec-error.js";
+import type { LogIndex, Term } from "../../base/ids.ts";
+import {
+  type CommandPayload,
+  type Entry,
+  NOOP,
+  type NoopPayload,
+  type Payload,
+} from "../../raft/entry.ts";
+import { UnknownChangeError } from "./codec-error.ts";
 import {
   type ChangeDraft,
   finishMembershipChange,
   newChangeDraft,
   readMembershipChange,
-} from "./membership-change-decoder.js";
-import { Reader } from "./reader.js";
-import type { Slab } from "./slab.js";
+} from "./membership-change-decoder.ts";
+import { Reader } from "./reader.ts";
+import type { Slab } from "./slab.ts";
 
 /**
  * Decodes a `d_engine.common.Entry`. The command is a view of `bytes`, or a copy in `slab` if

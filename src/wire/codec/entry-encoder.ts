@@ -1,8 +1,8 @@
-import type { Entry, Payload } from "@d-engine/core";
-import { assertNever } from "@d-engine/core";
-import { membershipChangeSize, writeMembershipChange } from "./membership-change-encoder.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import { assertNever } from "../../base/invariant.ts";
+import type { Entry, Payload } from "../../raft/entry.ts";
+import { membershipChangeSize, writeMembershipChange } from "./membership-change-encoder.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /**
  * Encoder for `d_engine.common.Entry` and `EntryPayload`. The same bytes are used on the wire and

@@ -1,10 +1,10 @@
-import type { Entry, MembershipChange } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { decodeAppendEntriesRequest } from "./append-entries-request.js";
-import { CodecError, UnknownChangeError } from "./codec-error.js";
-import { decodeEntry } from "./entry-decoder.js";
-import { encodeEntry } from "./entry-encoder.js";
-import { Slab } from "./slab.js";
+import type { Entry, MembershipChange } from "../../raft/entry.ts";
+import { decodeAppendEntriesRequest } from "./append-entries-request.ts";
+import { CodecError, UnknownChangeError } from "./codec-error.ts";
+import { decodeEntry } from "./entry-decoder.ts";
+import { encodeEntry } from "./entry-encoder.ts";
+import { Slab } from "./slab.ts";
 
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");

@@ -1,4 +1,4 @@
-import type { Draft } from "./draft.js";
+import type { Draft } from "./draft.ts";
 import {
   EXCHANGE_ACTIONS,
   type ExchangeChange,
@@ -8,12 +8,12 @@ import {
   type ExchangeTake,
   type ExchangeTrim,
   type ExchangeWrite,
-} from "./exchange.js";
-import { keyToString } from "./key-string.js";
-import type { TxnCounts } from "./kv-txn-decoder.js";
-import type { Reader } from "./reader.js";
-import { ITEM_FIELDS_MAX } from "./request-limits.js";
-import { newerVersion, refuseUnknownField } from "./unknown-field.js";
+} from "./exchange.ts";
+import { keyToString } from "./key-string.ts";
+import type { TxnCounts } from "./kv-txn-decoder.ts";
+import type { Reader } from "./reader.ts";
+import { ITEM_FIELDS_MAX } from "./request-limits.ts";
+import { newerVersion, refuseUnknownField } from "./unknown-field.ts";
 
 /** A message that is being decoded, whose lists can grow. */
 type Open<Message> = {

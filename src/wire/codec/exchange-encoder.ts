@@ -6,11 +6,11 @@ import {
   type ExchangeStep,
   type ExchangeTake,
   type ExchangeTrim,
-} from "./exchange.js";
-import { keyToString } from "./key-string.js";
-import { utf8ToBytes } from "./utf8.js";
-import { kvCommandTag } from "./write-tags.js";
-import { checkUint64 } from "./writer.js";
+} from "./exchange.ts";
+import { keyToString } from "./key-string.ts";
+import { utf8ToBytes } from "./utf8.ts";
+import { kvCommandTag } from "./write-tags.ts";
+import { checkUint64 } from "./writer.ts";
 
 /*
  * An exchange consists of short strings, so it is encoded by concatenating strings of one character per

@@ -1,6 +1,6 @@
-import { type Draft, noBytes } from "./draft.js";
-import { EXCHANGE_STOPS, type ExchangeResult, type TakenEntry } from "./exchange.js";
-import { readText } from "./exchange-decoder.js";
+import { type Draft, noBytes } from "./draft.ts";
+import { EXCHANGE_STOPS, type ExchangeResult, type TakenEntry } from "./exchange.ts";
+import { readText } from "./exchange-decoder.ts";
 import {
   bytesFieldSize,
   flagSize,
@@ -8,11 +8,11 @@ import {
   writeBytesField,
   writeFlag,
   writeHeader,
-} from "./fields.js";
-import { copyUnits } from "./key-string.js";
-import type { Reader } from "./reader.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+} from "./fields.ts";
+import { copyUnits } from "./key-string.ts";
+import type { Reader } from "./reader.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 export function exchangeResultSize(result: ExchangeResult): number {
   const { applied, taken, peeked } = result;

@@ -1,4 +1,4 @@
-import type { CommandResult } from "./kv-command.js";
+import type { CommandResult } from "./kv-command.ts";
 
 /**
  * The `Exchange` of `d_engine.kv.v1` and its result as plain values. `command.proto` defines what they

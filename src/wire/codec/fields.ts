@@ -1,5 +1,5 @@
-import { delimitedSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+import { delimitedSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /** Helpers for fields with one-byte tags (1 to 15). As in proto3, empty values are omitted. */
 

@@ -1,9 +1,9 @@
-import { bytesFieldSize, flagSize, writeBytesField, writeFlag } from "./fields.js";
-import { keyToString, stringToKey } from "./key-string.js";
-import type { Identity } from "./kv-command.js";
-import { Reader } from "./reader.js";
-import { uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+import { bytesFieldSize, flagSize, writeBytesField, writeFlag } from "./fields.ts";
+import { keyToString, stringToKey } from "./key-string.ts";
+import type { Identity } from "./kv-command.ts";
+import { Reader } from "./reader.ts";
+import { uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /** Encoded size of a `d_engine.client.Identity`, field 103 of `WriteCommand`. */
 

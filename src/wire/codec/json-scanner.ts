@@ -1,4 +1,4 @@
-import { LimitError } from "./request-limits.js";
+import { LimitError } from "./request-limits.ts";
 
 /** Maximum nesting depth of objects and arrays. */
 const JSON_DEPTH_MAX = 100;

@@ -1,7 +1,7 @@
-import { InvariantViolation } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { keyToString, stringToKey } from "./key-string.js";
+import { InvariantViolation } from "../../base/invariant.ts";
+import { keyToString, stringToKey } from "./key-string.ts";
 
 describe("keyToString and stringToKey", () => {
   it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 16, 64, 4095, 4096, 4097, 20_000])(

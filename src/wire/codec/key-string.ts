@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../base/invariant.ts";
 
 /**
  * Keys as strings with one character per byte (U+0000 to U+00FF). Maps hash these fastest, they

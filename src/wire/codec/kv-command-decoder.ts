@@ -1,8 +1,8 @@
-import { assertNever } from "@d-engine/core";
-import { readAlias } from "./alias.js";
-import { type AuthDraft, finishAuthChange, newAuthChange, readAuthChange } from "./auth-change.js";
-import { type Draft, noBytes } from "./draft.js";
-import { type ExchangeDraft, newExchange, readExchange } from "./exchange-decoder.js";
+import { assertNever } from "../../base/invariant.ts";
+import { readAlias } from "./alias.ts";
+import { type AuthDraft, finishAuthChange, newAuthChange, readAuthChange } from "./auth-change.ts";
+import { type Draft, noBytes } from "./draft.ts";
+import { type ExchangeDraft, newExchange, readExchange } from "./exchange-decoder.ts";
 import type {
   AddCommand,
   BeginCommand,
@@ -14,7 +14,7 @@ import type {
   LeaseKeepAliveCommand,
   LeaseRevokeCommand,
   TimeCommand,
-} from "./kv-command.js";
+} from "./kv-command.ts";
 import {
   newDeleteRange,
   newTxn,
@@ -22,11 +22,11 @@ import {
   readTxn,
   type TxnCounts,
   type TxnDraft,
-} from "./kv-txn-decoder.js";
-import { newPut, type PutCommand, readPut } from "./put-command.js";
-import { Reader } from "./reader.js";
-import { refuseUnknownField } from "./unknown-field.js";
-import { LENGTH_DELIMITED } from "./wire-type.js";
+} from "./kv-txn-decoder.ts";
+import { newPut, type PutCommand, readPut } from "./put-command.ts";
+import { Reader } from "./reader.ts";
+import { refuseUnknownField } from "./unknown-field.ts";
+import { LENGTH_DELIMITED } from "./wire-type.ts";
 
 /**
  * Decodes a `d_engine.kv.v1.Command`. Keys and values are views of `bytes`. `origin` is the offset

@@ -1,20 +1,20 @@
-import { assertNever } from "@d-engine/core";
-import { aliasSize, writeAlias } from "./alias.js";
-import { authChangeSize, writeAuthChange } from "./auth-change.js";
-import { encodeExchange, exchangeTag } from "./exchange-encoder.js";
-import { bytesFieldSize, flagSize, writeBytesField, writeFlag, writeHeader } from "./fields.js";
-import { stringToKey } from "./key-string.js";
+import { assertNever } from "../../base/invariant.ts";
+import { aliasSize, writeAlias } from "./alias.ts";
+import { authChangeSize, writeAuthChange } from "./auth-change.ts";
+import { encodeExchange, exchangeTag } from "./exchange-encoder.ts";
+import { bytesFieldSize, flagSize, writeBytesField, writeFlag, writeHeader } from "./fields.ts";
+import { stringToKey } from "./key-string.ts";
 import type {
   AddCommand,
   ExpireCommand,
   KvCommand,
   LeaseDeadline,
   LeaseGrantCommand,
-} from "./kv-command.js";
-import { deleteRangeSize, txnSize, writeDeleteRange, writeTxn } from "./kv-txn-encoder.js";
-import { commandPutTag, type LeasePutCommand, putSize, writePut } from "./put-command.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+} from "./kv-command.ts";
+import { deleteRangeSize, txnSize, writeDeleteRange, writeTxn } from "./kv-txn-encoder.ts";
+import { commandPutTag, type LeasePutCommand, putSize, writePut } from "./put-command.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 type GivenCommand = KvCommand | LeasePutCommand;
 

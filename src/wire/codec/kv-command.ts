@@ -1,5 +1,5 @@
-import type { ExchangeCommand } from "./exchange.js";
-import type { PutCommand } from "./put-command.js";
+import type { ExchangeCommand } from "./exchange.ts";
+import type { PutCommand } from "./put-command.ts";
 
 /**
  * The commands, results and queries of `d_engine.kv.v1` as plain values, for features beyond the

@@ -1,12 +1,12 @@
-import { assertNever } from "@d-engine/core";
-import { asChannelPayload, CHANNEL_TAG } from "./channel-query.js";
-import type { Draft } from "./draft.js";
-import type { KvQuery, LeaseListQuery, LeaseTimeToLiveQuery, RangeQuery } from "./kv-command.js";
-import { newRange, readRange } from "./kv-range.js";
-import { newSelection, readSelection, type SelectionDraft, selectionOf } from "./kv-selection.js";
-import { Reader } from "./reader.js";
-import { skipUnknownField } from "./unknown-field.js";
-import { LENGTH_DELIMITED } from "./wire-type.js";
+import { assertNever } from "../../base/invariant.ts";
+import { asChannelPayload, CHANNEL_TAG } from "./channel-query.ts";
+import type { Draft } from "./draft.ts";
+import type { KvQuery, LeaseListQuery, LeaseTimeToLiveQuery, RangeQuery } from "./kv-command.ts";
+import { newRange, readRange } from "./kv-range.ts";
+import { newSelection, readSelection, type SelectionDraft, selectionOf } from "./kv-selection.ts";
+import { Reader } from "./reader.ts";
+import { skipUnknownField } from "./unknown-field.ts";
+import { LENGTH_DELIMITED } from "./wire-type.ts";
 
 /**
  * Decodes a `d_engine.kv.v1.Query`. Keys are views of `bytes`. Throws `CodecError` for malformed

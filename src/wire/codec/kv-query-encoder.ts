@@ -1,11 +1,11 @@
-import { assertNever } from "@d-engine/core";
-import { channelPayloadIn, encodeChannelPayload } from "./channel-query.js";
-import { flagSize, writeFlag, writeHeader } from "./fields.js";
-import type { KvQuery } from "./kv-command.js";
-import { rangeSize, writeRange } from "./kv-range.js";
-import { selectionSize, writeSelection } from "./kv-selection.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import { assertNever } from "../../base/invariant.ts";
+import { channelPayloadIn, encodeChannelPayload } from "./channel-query.ts";
+import { flagSize, writeFlag, writeHeader } from "./fields.ts";
+import type { KvQuery } from "./kv-command.ts";
+import { rangeSize, writeRange } from "./kv-range.ts";
+import { selectionSize, writeSelection } from "./kv-selection.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /** Encodes a `d_engine.kv.v1.Query`. Throws `CodecError` if a number is out of range. */
 export function encodeKvQuery(query: KvQuery): Uint8Array {

@@ -1,13 +1,13 @@
-import { assertNever } from "@d-engine/core";
-import { asChannelPayload, CHANNEL_TAG } from "./channel-query.js";
-import type { KvQueryResult } from "./kv-command.js";
+import { assertNever } from "../../base/invariant.ts";
+import { asChannelPayload, CHANNEL_TAG } from "./channel-query.ts";
+import type { KvQueryResult } from "./kv-command.ts";
 import {
   newRangeResult,
   type RangeResultDraft,
   readRangeResult,
-} from "./kv-range-result-decoder.js";
-import { Reader } from "./reader.js";
-import { LENGTH_DELIMITED } from "./wire-type.js";
+} from "./kv-range-result-decoder.ts";
+import { Reader } from "./reader.ts";
+import { LENGTH_DELIMITED } from "./wire-type.ts";
 
 /**
  * Decodes a `d_engine.kv.v1.QueryResult`. Keys and values are views of `bytes`. Throws `CodecError`

@@ -1,10 +1,10 @@
-import { assertNever } from "@d-engine/core";
-import { channelPayloadIn, encodeChannelPayload } from "./channel-query.js";
-import { flagSize, writeBytes, writeFlag, writeHeader } from "./fields.js";
-import type { KvQueryResult, LeaseStatus } from "./kv-command.js";
-import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { checkUint64, Writer } from "./writer.js";
+import { assertNever } from "../../base/invariant.ts";
+import { channelPayloadIn, encodeChannelPayload } from "./channel-query.ts";
+import { flagSize, writeBytes, writeFlag, writeHeader } from "./fields.ts";
+import type { KvQueryResult, LeaseStatus } from "./kv-command.ts";
+import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { checkUint64, Writer } from "./writer.ts";
 
 /** Encodes a `d_engine.kv.v1.QueryResult`. Throws `CodecError` if a number is out of range. */
 export function encodeKvQueryResult(result: KvQueryResult): Uint8Array {

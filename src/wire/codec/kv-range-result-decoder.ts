@@ -1,6 +1,6 @@
-import { noBytes } from "./draft.js";
-import type { KvPair } from "./kv-command.js";
-import type { Reader } from "./reader.js";
+import { noBytes } from "./draft.ts";
+import type { KvPair } from "./kv-command.ts";
+import type { Reader } from "./reader.ts";
 
 export interface RangeResultDraft {
   readonly kind: "range";

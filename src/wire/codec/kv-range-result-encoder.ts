@@ -1,7 +1,7 @@
-import { bytesFieldSize, flagSize, writeBytesField, writeFlag } from "./fields.js";
-import type { KvPair, RangeResult } from "./kv-command.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+import { bytesFieldSize, flagSize, writeBytesField, writeFlag } from "./fields.ts";
+import type { KvPair, RangeResult } from "./kv-command.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /**
  * Encoded size of a `d_engine.kv.v1.RangeResult`, used in query responses and transaction results.

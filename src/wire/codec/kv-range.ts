@@ -1,5 +1,4 @@
-import type { Draft } from "./draft.js";
-import { noBytes } from "./draft.js";
+import { type Draft, noBytes } from "./draft.ts";
 import {
   bytesFieldSize,
   flagSize,
@@ -7,12 +6,12 @@ import {
   writeBytesField,
   writeFlag,
   writeOptionalBytes,
-} from "./fields.js";
-import type { RangeQuery } from "./kv-command.js";
-import type { Reader } from "./reader.js";
-import type { OnUnknownField } from "./unknown-field.js";
-import { uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+} from "./fields.ts";
+import type { RangeQuery } from "./kv-command.ts";
+import type { Reader } from "./reader.ts";
+import type { OnUnknownField } from "./unknown-field.ts";
+import { uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /**
  * Encoded size of a `d_engine.kv.v1.Range`, used both as a query and as a transaction operation.

@@ -1,14 +1,14 @@
-import { decodeEnqueueResult } from "./enqueue-result.js";
-import { asDetail, type ExchangeResult, emptyExchange } from "./exchange.js";
-import { readExchangeResult } from "./exchange-result.js";
-import type { CommandResult, TxnOperationResult } from "./kv-command.js";
+import { decodeEnqueueResult } from "./enqueue-result.ts";
+import { asDetail, type ExchangeResult, emptyExchange } from "./exchange.ts";
+import { readExchangeResult } from "./exchange-result.ts";
+import type { CommandResult, TxnOperationResult } from "./kv-command.ts";
 import {
   newRangeResult,
   type RangeResultDraft,
   readRangeResult,
-} from "./kv-range-result-decoder.js";
-import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
-import { Reader } from "./reader.js";
+} from "./kv-range-result-decoder.ts";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.ts";
+import { Reader } from "./reader.ts";
 
 /**
  * Decodes a `d_engine.kv.v1.CommandResult`. Keys and values are views of `bytes`. Throws

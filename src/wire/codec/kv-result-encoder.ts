@@ -1,15 +1,15 @@
-import { assertNever } from "@d-engine/core";
-import { CodecError } from "./codec-error.js";
-import { encodeEnqueueResult } from "./enqueue-result.js";
-import type { ExchangeResult } from "./exchange.js";
-import { exchangeResultSize, writeExchangeResult } from "./exchange-result.js";
-import { flagSize, writeFlag, writeHeader } from "./fields.js";
-import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.js";
-import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.js";
-import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
-import { Slab } from "./slab.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import { assertNever } from "../../base/invariant.ts";
+import { CodecError } from "./codec-error.ts";
+import { encodeEnqueueResult } from "./enqueue-result.ts";
+import type { ExchangeResult } from "./exchange.ts";
+import { exchangeResultSize, writeExchangeResult } from "./exchange-result.ts";
+import { flagSize, writeFlag, writeHeader } from "./fields.ts";
+import type { CommandResult, TxnOperationResult, TxnResult } from "./kv-command.ts";
+import { rangeResultSize, writeRangeResult } from "./kv-range-result-encoder.ts";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.ts";
+import { Slab } from "./slab.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /**
  * Encodes a `d_engine.kv.v1.CommandResult`. Throws `CodecError` for numbers that are not integers

@@ -1,9 +1,9 @@
-import { CodecError } from "./codec-error.js";
-import type { Draft } from "./draft.js";
-import type { RangeSelection, SortTarget } from "./kv-command.js";
-import type { Reader } from "./reader.js";
-import { uintFieldSize, varintSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+import { CodecError } from "./codec-error.ts";
+import type { Draft } from "./draft.ts";
+import type { RangeSelection, SortTarget } from "./kv-command.ts";
+import type { Reader } from "./reader.ts";
+import { uintFieldSize, varintSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /** Codec for `d_engine.kv.v1.RangeSelection`. */
 

@@ -1,14 +1,14 @@
-import { assertNever } from "@d-engine/core";
-import { type Draft, noBytes } from "./draft.js";
-import type { Compare, DeleteRangeCommand, RangeQuery, TxnOperation } from "./kv-command.js";
-import { newRange, readRange } from "./kv-range.js";
-import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
-import { compareResults, compareTargets } from "./kv-txn-encoder.js";
-import { newPut, type PutCommand, readPut } from "./put-command.js";
-import type { Reader } from "./reader.js";
-import { ITEM_FIELDS_MAX, LimitError } from "./request-limits.js";
-import { newerVersion, refuseUnknownField } from "./unknown-field.js";
-import { LENGTH_DELIMITED } from "./wire-type.js";
+import { assertNever } from "../../base/invariant.ts";
+import { type Draft, noBytes } from "./draft.ts";
+import type { Compare, DeleteRangeCommand, RangeQuery, TxnOperation } from "./kv-command.ts";
+import { newRange, readRange } from "./kv-range.ts";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.ts";
+import { compareResults, compareTargets } from "./kv-txn-encoder.ts";
+import { newPut, type PutCommand, readPut } from "./put-command.ts";
+import type { Reader } from "./reader.ts";
+import { ITEM_FIELDS_MAX, LimitError } from "./request-limits.ts";
+import { newerVersion, refuseUnknownField } from "./unknown-field.ts";
+import { LENGTH_DELIMITED } from "./wire-type.ts";
 
 export interface TxnDraft {
   readonly kind: "txn";

@@ -1,24 +1,24 @@
-import { assertNever } from "@d-engine/core";
-import { presentAliasSize, writePresentAlias } from "./alias.js";
-import { CodecError } from "./codec-error.js";
+import { assertNever } from "../../base/invariant.ts";
+import { presentAliasSize, writePresentAlias } from "./alias.ts";
+import { CodecError } from "./codec-error.ts";
 import {
   bytesFieldSize,
   optionalBytesSize,
   writeBytesField,
   writeOptionalBytes,
-} from "./fields.js";
+} from "./fields.ts";
 import type {
   Compare,
   CompareResult,
   DeleteRangeCommand,
   TxnCommand,
   TxnOperation,
-} from "./kv-command.js";
-import { rangeSize, writeRange } from "./kv-range.js";
-import { TXN_DEPTH_BOUND } from "./kv-txn-depth.js";
-import { type LeasePutCommand, putSize, writePut } from "./put-command.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+} from "./kv-command.ts";
+import { rangeSize, writeRange } from "./kv-range.ts";
+import { TXN_DEPTH_BOUND } from "./kv-txn-depth.ts";
+import { type LeasePutCommand, putSize, writePut } from "./put-command.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /** Encodes `d_engine.kv.v1.Txn` and its parts. Throws `CodecError` for unencodable values. */
 

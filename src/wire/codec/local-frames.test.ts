@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CodecError } from "./codec-error.js";
-import { LOCAL_PREFACE, LocalFrameReader, LocalFrameWriter } from "./local-frames.js";
+import { CodecError } from "./codec-error.ts";
+import { LOCAL_PREFACE, LocalFrameReader, LocalFrameWriter } from "./local-frames.ts";
 
 interface Frame {
   readonly kind: number;

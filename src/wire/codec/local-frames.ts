@@ -1,4 +1,4 @@
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./codec-error.ts";
 
 /*
  * The frames between a guest and its host. The guest sends `LOCAL_PREFACE`, and nothing more until

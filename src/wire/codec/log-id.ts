@@ -1,8 +1,8 @@
-import type { LogId, LogIndex, Term } from "@d-engine/core";
-import type { Reader } from "./reader.js";
-import { refuseUnknownField } from "./unknown-field.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import type { Writer } from "./writer.js";
+import type { LogId, LogIndex, Term } from "../../base/ids.ts";
+import type { Reader } from "./reader.ts";
+import { refuseUnknownField } from "./unknown-field.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import type { Writer } from "./writer.ts";
 
 /** Size of a `d_engine.common.LogId` field in a stored message, where even (0, 0) is written. */
 

@@ -1,10 +1,11 @@
-import type { MembershipChange, NodeId, NodeStatus } from "@d-engine/core";
-import { assertNever } from "@d-engine/core";
-import { CodecError, UnknownChangeError } from "./codec-error.js";
-import { nodeStatusOf } from "./node-status.js";
-import type { Reader } from "./reader.js";
-import { bytesToUtf8 } from "./utf8.js";
-import { LENGTH_DELIMITED, VARINT } from "./wire-type.js";
+import type { NodeId } from "../../base/ids.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { MembershipChange, NodeStatus } from "../../raft/entry.ts";
+import { CodecError, UnknownChangeError } from "./codec-error.ts";
+import { nodeStatusOf } from "./node-status.ts";
+import type { Reader } from "./reader.ts";
+import { bytesToUtf8 } from "./utf8.ts";
+import { LENGTH_DELIMITED, VARINT } from "./wire-type.ts";
 
 /**
  * A partially decoded membership change. Validation must wait for the end of the entry because

@@ -1,10 +1,11 @@
-import type { MembershipChange, NodeId, NodeStatus } from "@d-engine/core";
-import { assertNever } from "@d-engine/core";
-import { CodecError } from "./codec-error.js";
-import { nodeStatusNumber } from "./node-status.js";
-import { utf8Size, writeUtf8 } from "./utf8.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { checkNodeId, type Writer } from "./writer.js";
+import type { NodeId } from "../../base/ids.ts";
+import { assertNever } from "../../base/invariant.ts";
+import type { MembershipChange, NodeStatus } from "../../raft/entry.ts";
+import { CodecError } from "./codec-error.ts";
+import { nodeStatusNumber } from "./node-status.ts";
+import { utf8Size, writeUtf8 } from "./utf8.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { checkNodeId, type Writer } from "./writer.ts";
 
 /**
  * Encoder for `d_engine.common.MembershipChange`. Leaving a joint configuration is encoded as an

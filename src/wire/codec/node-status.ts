@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@d-engine/core";
+import type { NodeStatus } from "../../raft/entry.ts";
 
 /** Node statuses, indexed by their `d_engine.common.NodeStatus` value. */
 const statuses: readonly (NodeStatus | "unspecified")[] = [

@@ -1,10 +1,10 @@
-import type { Entry } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeEntry } from "./entry-decoder.js";
-import { encodeEntry } from "./entry-encoder.js";
-import { plainEntry } from "./plain-entry.js";
-import { Slab } from "./slab.js";
+import type { Entry } from "../../raft/entry.ts";
+import { decodeEntry } from "./entry-decoder.ts";
+import { encodeEntry } from "./entry-encoder.ts";
+import { plainEntry } from "./plain-entry.ts";
+import { Slab } from "./slab.ts";
 
 const commandEntries = fc
   .tuple(

@@ -1,5 +1,6 @@
-import type { Entry, LogIndex, Term } from "@d-engine/core";
-import type { Slab } from "./slab.js";
+import type { LogIndex, Term } from "../../base/ids.ts";
+import type { Entry } from "../../raft/entry.ts";
+import type { Slab } from "./slab.ts";
 
 /**
  * Fast path that decodes a command entry in the canonical layout from [`from`, `to`) of `bytes`.

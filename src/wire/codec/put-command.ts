@@ -1,13 +1,13 @@
-import { aliasSize, readAlias, writeAlias } from "./alias.js";
-import { putBytesField, putHeader, putVarint } from "./direct-fields.js";
-import { type Draft, noBytes } from "./draft.js";
-import { bytesFieldSize, flagSize, writeBytesField, writeFlag, writeHeader } from "./fields.js";
-import type { Reader } from "./reader.js";
-import type { Slab } from "./slab.js";
-import { refuseUnknownField } from "./unknown-field.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { insertTag, kvCommandTag } from "./write-tags.js";
-import { checkUint64, Writer } from "./writer.js";
+import { aliasSize, readAlias, writeAlias } from "./alias.ts";
+import { putBytesField, putHeader, putVarint } from "./direct-fields.ts";
+import { type Draft, noBytes } from "./draft.ts";
+import { bytesFieldSize, flagSize, writeBytesField, writeFlag, writeHeader } from "./fields.ts";
+import type { Reader } from "./reader.ts";
+import type { Slab } from "./slab.ts";
+import { refuseUnknownField } from "./unknown-field.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { insertTag, kvCommandTag } from "./write-tags.ts";
+import { checkUint64, Writer } from "./writer.ts";
 
 /**
  * A put has two encodings, on the wire and in the log:

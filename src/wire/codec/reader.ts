@@ -1,6 +1,6 @@
-import { CodecError } from "./codec-error.js";
-import { LimitError } from "./request-limits.js";
-import type { Slab } from "./slab.js";
+import { CodecError } from "./codec-error.ts";
+import { LimitError } from "./request-limits.ts";
+import type { Slab } from "./slab.ts";
 import {
   depthMax,
   END_GROUP,
@@ -11,7 +11,7 @@ import {
   uint32Max,
   VARINT,
   varintBytesMax,
-} from "./wire-type.js";
+} from "./wire-type.ts";
 
 /**
  * Reads protobuf fields from a byte array. It never reads past `limit`, the end of the current

@@ -1,4 +1,4 @@
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./codec-error.ts";
 
 /**
  * A field takes two bytes on the wire and up to a hundred times that once decoded, so the size of a

@@ -1,7 +1,7 @@
-import { putVarint } from "./direct-fields.js";
-import type { SessionMark } from "./kv-command.js";
-import type { Reader } from "./reader.js";
-import { checkUint64 } from "./writer.js";
+import { putVarint } from "./direct-fields.ts";
+import type { SessionMark } from "./kv-command.ts";
+import type { Reader } from "./reader.ts";
+import { checkUint64 } from "./writer.ts";
 
 /** In the order of their field numbers. */
 const fields = ["id", "sequence", "acknowledged"] as const;

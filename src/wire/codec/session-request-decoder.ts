@@ -1,8 +1,8 @@
-import { noBytes } from "./draft.js";
-import { Reader } from "./reader.js";
-import { ITEM_FIELDS_MAX, LimitError, REQUEST_FIELDS_MAX } from "./request-limits.js";
-import type { DecodedSessionOperation, SessionRead, SessionRequest } from "./session-message.js";
-import type { Slab } from "./slab.js";
+import { noBytes } from "./draft.ts";
+import { Reader } from "./reader.ts";
+import { ITEM_FIELDS_MAX, LimitError, REQUEST_FIELDS_MAX } from "./request-limits.ts";
+import type { DecodedSessionOperation, SessionRead, SessionRequest } from "./session-message.ts";
+import type { Slab } from "./slab.ts";
 
 /** A request as decoded by a node. */
 export interface DecodedSessionRequest<Operation = DecodedSessionOperation>

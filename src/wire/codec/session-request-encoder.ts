@@ -1,8 +1,8 @@
-import { assertNever } from "@d-engine/core";
-import { bytesFieldSize, writeBytes, writeBytesField, writeHeader } from "./fields.js";
-import type { SessionOperation, SessionRequest } from "./session-message.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { checkUint64, Writer } from "./writer.js";
+import { assertNever } from "../../base/invariant.ts";
+import { bytesFieldSize, writeBytes, writeBytesField, writeHeader } from "./fields.ts";
+import type { SessionOperation, SessionRequest } from "./session-message.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { checkUint64, Writer } from "./writer.ts";
 
 /** Encodes one request. Throws `CodecError` for numbers out of range. */
 export function encodeSessionRequest({ operations, ping }: SessionRequest): Uint8Array {

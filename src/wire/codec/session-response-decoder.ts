@@ -1,14 +1,14 @@
-import { noBytes } from "./draft.js";
-import { Reader } from "./reader.js";
+import { noBytes } from "./draft.ts";
+import { Reader } from "./reader.ts";
 import type {
   DecodedSessionResult,
   SessionHello,
   SessionResponse,
   SessionScanEntry,
   SessionWindow,
-} from "./session-message.js";
-import type { Slab } from "./slab.js";
-import { bytesToUtf8 } from "./utf8.js";
+} from "./session-message.ts";
+import type { Slab } from "./slab.ts";
+import { bytesToUtf8 } from "./utf8.ts";
 
 /** A response as decoded by a client. */
 export interface DecodedSessionResponse extends Omit<SessionResponse, "results"> {

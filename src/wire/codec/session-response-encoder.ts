@@ -1,5 +1,5 @@
-import { assertNever } from "@d-engine/core";
-import { noBytes } from "./draft.js";
+import { assertNever } from "../../base/invariant.ts";
+import { noBytes } from "./draft.ts";
 import {
   bytesFieldSize,
   flagSize,
@@ -7,7 +7,7 @@ import {
   writeBytesField,
   writeFlag,
   writeHeader,
-} from "./fields.js";
+} from "./fields.ts";
 import type {
   SessionFailure,
   SessionHello,
@@ -16,10 +16,10 @@ import type {
   SessionScanEntry,
   SessionWindow,
   SessionWriteResult,
-} from "./session-message.js";
-import { utf8Size, writeUtf8 } from "./utf8.js";
-import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.js";
-import { checkUint64, Writer } from "./writer.js";
+} from "./session-message.ts";
+import { utf8Size, writeUtf8 } from "./utf8.ts";
+import { delimitedSize, uintFieldSize, varintSize } from "./wire-type.ts";
+import { checkUint64, Writer } from "./writer.ts";
 
 /** Encodes one response. Throws `CodecError` for numbers out of range. */
 export function encodeSessionResponse(response: SessionResponse): Uint8Array {

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Slab } from "./slab.js";
+import { Slab } from "./slab.ts";
 
 describe("Slab", () => {
   it("keeps working after a chunk is transferred to another thread", () => {

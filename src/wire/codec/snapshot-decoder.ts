@@ -1,9 +1,9 @@
-import type { SnapshotRecord } from "@d-engine/core";
-import { CodecError } from "./codec-error.js";
-import { decodeSnapshotMeta, type SnapshotMeta, snapshotMetaTag } from "./snapshot-meta.js";
-import { decodeSnapshotRecord, snapshotRecordTag } from "./snapshot-records.js";
-import { newerVersion } from "./unknown-field.js";
-import { END_GROUP, FIXED32, uint32Max } from "./wire-type.js";
+import type { SnapshotRecord } from "../../raft/ports/state-machine.ts";
+import { CodecError } from "./codec-error.ts";
+import { decodeSnapshotMeta, type SnapshotMeta, snapshotMetaTag } from "./snapshot-meta.ts";
+import { decodeSnapshotRecord, snapshotRecordTag } from "./snapshot-records.ts";
+import { newerVersion } from "./unknown-field.ts";
+import { END_GROUP, FIXED32, uint32Max } from "./wire-type.ts";
 
 /** Limits for a `SnapshotDecoder`. */
 export interface SnapshotDecoderOptions {

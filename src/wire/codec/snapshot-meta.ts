@@ -1,9 +1,9 @@
-import { LOG_ORIGIN, type LogId, type NodeId } from "@d-engine/core";
-import { logIdFieldSize, readLogIdField, writeLogIdField } from "./log-id.js";
-import { Reader } from "./reader.js";
-import { newerVersion, refuseUnknownField } from "./unknown-field.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import { checkNodeId, checkUint64, Writer } from "./writer.js";
+import { LOG_ORIGIN, type LogId, type NodeId } from "../../base/ids.ts";
+import { logIdFieldSize, readLogIdField, writeLogIdField } from "./log-id.ts";
+import { Reader } from "./reader.ts";
+import { newerVersion, refuseUnknownField } from "./unknown-field.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import { checkNodeId, checkUint64, Writer } from "./writer.ts";
 
 /**
  * The header of a snapshot, `d_engine.common.SnapshotMeta`. Its 128-bit numbers are used as

@@ -1,9 +1,9 @@
-import type { SnapshotRecord } from "@d-engine/core";
-import { CodecError } from "./codec-error.js";
-import { Reader } from "./reader.js";
-import { refuseUnknownField } from "./unknown-field.js";
-import { delimitedSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import type { SnapshotRecord } from "../../raft/ports/state-machine.ts";
+import { CodecError } from "./codec-error.ts";
+import { Reader } from "./reader.ts";
+import { refuseUnknownField } from "./unknown-field.ts";
+import { delimitedSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /** Records are `d_engine.common.SnapshotEntry` messages in the snapshot's repeated field 2. */
 

@@ -1,4 +1,4 @@
-import type { Compare, TxnCommand } from "./kv-command.js";
+import type { Compare, TxnCommand } from "./kv-command.ts";
 
 /*
  * A claim travels in the `value` of a transaction's first compare that has no use for that field.

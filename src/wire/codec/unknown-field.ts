@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import type { Reader } from "./reader.js";
+import { EngineError } from "../../base/errors.ts";
+import type { Reader } from "./reader.ts";
 
 /** Handles an unknown field whose tag was just read: `refuseUnknownField` or `skipUnknownField`. */
 export type OnUnknownField = (

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CodecError } from "./codec-error.js";
-import { bytesToUtf8, utf8Size, utf8ToBytes } from "./utf8.js";
+import { CodecError } from "./codec-error.ts";
+import { bytesToUtf8, utf8Size, utf8ToBytes } from "./utf8.ts";
 
 const platform = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 

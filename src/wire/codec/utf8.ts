@@ -1,4 +1,4 @@
-import { CodecError } from "./codec-error.js";
+import { CodecError } from "./codec-error.ts";
 
 /**
  * UTF-8 conversion for pure packages, which lack `TextEncoder` and `TextDecoder`. Lone surrogates

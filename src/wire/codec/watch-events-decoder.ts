@@ -1,9 +1,9 @@
-import type { KvPair } from "./kv-command.js";
-import { readPair } from "./kv-range-result-decoder.js";
-import { Reader } from "./reader.js";
-import type { Slab } from "./slab.js";
-import { bytesToUtf8 } from "./utf8.js";
-import type { WatchedChange } from "./watch-events-encoder.js";
+import type { KvPair } from "./kv-command.ts";
+import { readPair } from "./kv-range-result-decoder.ts";
+import { Reader } from "./reader.ts";
+import type { Slab } from "./slab.ts";
+import { bytesToUtf8 } from "./utf8.ts";
+import type { WatchedChange } from "./watch-events-encoder.ts";
 
 /** A response for one watch on a watch stream. */
 export type WatchAnswer = { readonly id: number } & (

@@ -1,8 +1,8 @@
-import { flagSize, writeFlag, writeHeader } from "./fields.js";
-import type { KvPair } from "./kv-command.js";
-import { pairSize, writePair } from "./kv-range-result-encoder.js";
-import { delimitedSize, uintFieldSize } from "./wire-type.js";
-import { Writer } from "./writer.js";
+import { flagSize, writeFlag, writeHeader } from "./fields.ts";
+import type { KvPair } from "./kv-command.ts";
+import { pairSize, writePair } from "./kv-range-result-encoder.ts";
+import { delimitedSize, uintFieldSize } from "./wire-type.ts";
+import { Writer } from "./writer.ts";
 
 /** A change to one key, as delivered to watchers. */
 export interface WatchedChange {

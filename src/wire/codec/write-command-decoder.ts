@@ -1,12 +1,12 @@
-import { type Draft, noBytes } from "./draft.js";
-import { readIdentity } from "./identity.js";
-import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
-import { readKvCommand } from "./kv-command-decoder.js";
-import { TxnCounts } from "./kv-txn-decoder.js";
-import { finishInsert, InsertDraft, type PutCommand, readInsert } from "./put-command.js";
-import { Reader } from "./reader.js";
-import { REQUEST_FIELDS_MAX } from "./request-limits.js";
-import { readSessionMark } from "./session-mark.js";
+import { type Draft, noBytes } from "./draft.ts";
+import { readIdentity } from "./identity.ts";
+import type { Identity, KvCommand, SessionMark } from "./kv-command.ts";
+import { readKvCommand } from "./kv-command-decoder.ts";
+import { TxnCounts } from "./kv-txn-decoder.ts";
+import { finishInsert, InsertDraft, type PutCommand, readInsert } from "./put-command.ts";
+import { Reader } from "./reader.ts";
+import { REQUEST_FIELDS_MAX } from "./request-limits.ts";
+import { readSessionMark } from "./session-mark.ts";
 import type {
   CompareAndSwapCommand,
   DecodedWriteCommand,
@@ -14,7 +14,7 @@ import type {
   Marks,
   NoCommand,
   WriteCommand,
-} from "./write-command.js";
+} from "./write-command.ts";
 import {
   compareAndSwapTag,
   deleteTag,
@@ -23,7 +23,7 @@ import {
   kvCommandTag,
   sessionTag,
   stampTag,
-} from "./write-tags.js";
+} from "./write-tags.ts";
 
 /**
  * Decodes a `d_engine.client.WriteCommand`. Keys and values are views of `bytes`. A timestamp is

@@ -1,11 +1,11 @@
-import { putBytes, putBytesField, putHeader } from "./direct-fields.js";
-import { bytesFieldSize } from "./fields.js";
-import { encodePutCommand } from "./put-command.js";
-import type { Slab } from "./slab.js";
-import { delimitedSize } from "./wire-type.js";
-import type { WriteCommand } from "./write-command.js";
-import { appendStamp, encodeKvWrite, withIdentity, withSession } from "./write-marks.js";
-import { compareAndSwapTag, deleteTag } from "./write-tags.js";
+import { putBytes, putBytesField, putHeader } from "./direct-fields.ts";
+import { bytesFieldSize } from "./fields.ts";
+import { encodePutCommand } from "./put-command.ts";
+import type { Slab } from "./slab.ts";
+import { delimitedSize } from "./wire-type.ts";
+import type { WriteCommand } from "./write-command.ts";
+import { appendStamp, encodeKvWrite, withIdentity, withSession } from "./write-marks.ts";
+import { compareAndSwapTag, deleteTag } from "./write-tags.ts";
 
 /**
  * Encoders for `d_engine.client.WriteCommand`, except for puts. Each copies its arguments into a

@@ -1,5 +1,5 @@
-import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
-import type { PutCommand } from "./put-command.js";
+import type { Identity, KvCommand, SessionMark } from "./kv-command.ts";
+import type { PutCommand } from "./put-command.ts";
 
 /**
  * A write to the key-value store: a basic write or a `KvCommand`. Its encoding,

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { CodecError } from "./codec-error.js";
-import { encodePut } from "./put-command.js";
-import { Slab } from "./slab.js";
-import { decodeWriteCommand } from "./write-command-decoder.js";
-import { appendStamp, encodeKvWrite, stampOf, withSession } from "./write-marks.js";
+import { CodecError } from "./codec-error.ts";
+import { encodePut } from "./put-command.ts";
+import { Slab } from "./slab.ts";
+import { decodeWriteCommand } from "./write-command-decoder.ts";
+import { appendStamp, encodeKvWrite, stampOf, withSession } from "./write-marks.ts";
 
 const bytesOf = (hex: string) => Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");

@@ -1,14 +1,14 @@
-import { CodecError } from "./codec-error.js";
-import { identitySize, writeIdentity } from "./identity.js";
-import type { Identity, KvCommand, SessionMark } from "./kv-command.js";
-import { kvCommandSize, writeKvCommand } from "./kv-command-encoder.js";
-import type { LeasePutCommand } from "./put-command.js";
-import { Reader } from "./reader.js";
-import { putSessionMark } from "./session-mark.js";
-import type { Slab } from "./slab.js";
-import { delimitedSize } from "./wire-type.js";
-import { identityTag, kvCommandTag, sessionTag, stampTag } from "./write-tags.js";
-import { checkUint64, Writer } from "./writer.js";
+import { CodecError } from "./codec-error.ts";
+import { identitySize, writeIdentity } from "./identity.ts";
+import type { Identity, KvCommand, SessionMark } from "./kv-command.ts";
+import { kvCommandSize, writeKvCommand } from "./kv-command-encoder.ts";
+import type { LeasePutCommand } from "./put-command.ts";
+import { Reader } from "./reader.ts";
+import { putSessionMark } from "./session-mark.ts";
+import type { Slab } from "./slab.ts";
+import { delimitedSize } from "./wire-type.ts";
+import { identityTag, kvCommandTag, sessionTag, stampTag } from "./write-tags.ts";
+import { checkUint64, Writer } from "./writer.ts";
 
 /**
  * `WriteCommand` fields 100 and above. They follow the operation, so they can be appended to an

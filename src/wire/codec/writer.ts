@@ -1,6 +1,6 @@
-import { invariant } from "@d-engine/core";
-import { CodecError } from "./codec-error.js";
-import { uint32Max, varintSize } from "./wire-type.js";
+import { invariant } from "../../base/invariant.ts";
+import { CodecError } from "./codec-error.ts";
+import { uint32Max, varintSize } from "./wire-type.ts";
 
 /**
  * Appends encoded fields to a byte array. Call `ensure` once per message to reserve space. The

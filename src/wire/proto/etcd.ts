@@ -7,6 +7,6 @@
  * import { PutRequestSchema } from "@d-engine/proto/etcd";
  */
 export { fromJson, mergeFromBinary, ScalarType, toJson } from "@bufbuild/protobuf";
-export * from "./gen/etcd/election_pb.js";
-export * from "./gen/etcd/lock_pb.js";
-export * from "./gen/etcd/rpc_pb.js";
+export * from "./gen/etcd/election_pb.ts";
+export * from "./gen/etcd/lock_pb.ts";
+export * from "./gen/etcd/rpc_pb.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { endpointsMax, parseEndpoints, parseHostPort } from "./endpoints.js";
+import { endpointsMax, parseEndpoints, parseHostPort } from "./endpoints.ts";
 
 describe("parseHostPort", () => {
   it.each([

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../base/errors.ts";
 
 /** A parsed `host:port`. In text form, an IPv6 host is in brackets. @internal */
 export interface HostPort {

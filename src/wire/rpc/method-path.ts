@@ -1,4 +1,4 @@
-import type { DescMethod } from "@d-engine/proto";
+import type { DescMethod } from "../proto/index.ts";
 
 /** Returns the `:path` of a gRPC method. @internal */
 export function pathOf(method: DescMethod): string {

@@ -1,17 +1,19 @@
-import type { CallOptions, KeySelection, ReadOptions, Watch, WatchOptions } from "@d-engine/client";
-import { PrimaryClient } from "@d-engine/client/internal";
-import {
-  decodeWriteCommand,
-  type KvCommand,
-  type KvQuery,
-  type KvQueryResult,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { WriteOutcome } from "@d-engine/kv";
-import { spanOf } from "../../../client/src/api/key-selection.js";
-import { BedWatch } from "./bed-watch.js";
-import { ClientClock } from "./client-clock.js";
-import type { StoreBed } from "./store-bed.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { spanOf } from "../../../src/client/api/key-selection.ts";
+import { PrimaryClient } from "../../../src/client/api/sessions/primary-client.ts";
+import type {
+  CallOptions,
+  KeySelection,
+  ReadOptions,
+  Watch,
+  WatchOptions,
+} from "../../../src/client/index.ts";
+import type { WriteOutcome } from "../../../src/store/kv/write-outcome.ts";
+import type { KvCommand, KvQuery, KvQueryResult } from "../../../src/wire/codec/kv-command.ts";
+import { decodeWriteCommand } from "../../../src/wire/codec/write-command-decoder.ts";
+import { BedWatch } from "./bed-watch.ts";
+import { ClientClock } from "./client-clock.ts";
+import type { StoreBed } from "./store-bed.ts";
 
 /** The simulated network delays of one call. */
 export interface Fate {

@@ -1,9 +1,16 @@
-import type { KeyRecord, Watch, WatchEvent, WatchOptions } from "@d-engine/client";
-import { type KeySpan, stringToKey } from "@d-engine/codec";
-import type { Clock } from "@d-engine/core";
-import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
-import { RemoteWatch } from "../../../client/src/remote/watch/remote-watch.js";
-import type { LocalWatch, WatchMessage, WatchSpec } from "../../../node/src/watch/local-watch.js";
+import type { Clock } from "../../../src/base/ports/clock.ts";
+import type { KeyRecord, Watch, WatchEvent, WatchOptions } from "../../../src/client/index.ts";
+import { RemoteWatch } from "../../../src/client/remote/watch/remote-watch.ts";
+import type {
+  LocalWatch,
+  WatchMessage,
+  WatchSpec,
+} from "../../../src/member/node/watch/local-watch.ts";
+import type { KvEvent } from "../../../src/store/kv/history/kv-event.ts";
+import { visibleLease } from "../../../src/store/kv/leases/lease.ts";
+import { type KvRecord, recordValue } from "../../../src/store/kv/records/record.ts";
+import { stringToKey } from "../../../src/wire/codec/key-string.ts";
+import type { KeySpan } from "../../../src/wire/codec/kv-command.ts";
 
 export interface BedWatchSetup {
   readonly open: (spec: WatchSpec) => LocalWatch;

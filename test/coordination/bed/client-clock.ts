@@ -1,5 +1,5 @@
-import type { Clock, Timer } from "@d-engine/core";
-import type { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
+import type { Clock, Timer } from "../../../src/base/ports/clock.ts";
+import type { VirtualClock } from "../../../src/member/node/driver/testing/virtual-clock.ts";
 
 interface Due {
   readonly callback: () => void;

@@ -1,4 +1,4 @@
-export type { BedClient, CallKind, Fate } from "./bed-client.js";
-export type { Followed } from "./follow.js";
-export { follow } from "./follow.js";
-export { StoreBed } from "./store-bed.js";
+export type { BedClient, CallKind, Fate } from "./bed-client.ts";
+export type { Followed } from "./follow.ts";
+export { follow } from "./follow.ts";
+export { StoreBed } from "./store-bed.ts";

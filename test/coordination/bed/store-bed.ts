@@ -1,18 +1,16 @@
-import type { Consistency } from "@d-engine/client";
-import {
-  appendStamp,
-  encodeKvWrite,
-  type KvQuery,
-  type KvQueryResult,
-  Slab,
-} from "@d-engine/codec";
-import { EngineError, logIndex } from "@d-engine/core";
-import { KvStateMachine, type WriteOutcome } from "@d-engine/kv";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import type { LocalWatch, WatchSpec } from "../../../node/src/watch/local-watch.js";
-import { WATCH_DEFAULTS } from "../../../node/src/watch/watch-bounds.js";
-import { WatchHub } from "../../../node/src/watch/watch-hub.js";
-import { BedClient } from "./bed-client.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { logIndex } from "../../../src/base/ids.ts";
+import type { Consistency } from "../../../src/client/index.ts";
+import { VirtualClock } from "../../../src/member/node/driver/testing/virtual-clock.ts";
+import type { LocalWatch, WatchSpec } from "../../../src/member/node/watch/local-watch.ts";
+import { WATCH_DEFAULTS } from "../../../src/member/node/watch/watch-bounds.ts";
+import { WatchHub } from "../../../src/member/node/watch/watch-hub.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../../src/store/kv/write-outcome.ts";
+import type { KvQuery, KvQueryResult } from "../../../src/wire/codec/kv-command.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../src/wire/codec/write-marks.ts";
+import { BedClient } from "./bed-client.ts";
 
 /** How often the leader checks for expired leases. */
 const expiryTickMs = 20;

@@ -1,12 +1,12 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connectAdmin, isEngineError } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../../src/embedded-engine.js";
-import { capture } from "../captured-io.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { connectAdmin, isEngineError } from "../../../src/client/index.ts";
+import { EmbeddedEngine } from "../../../src/host/embedded-engine.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
 
 const tuning = { segmentBytes: 4 << 20 };
 let folder: string;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { capture } from "../captured-io.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { capture } from "../captured-io.ts";
 
 let folder: string;
 let file: string;

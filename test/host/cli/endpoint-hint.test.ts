@@ -1,9 +1,9 @@
-import { freePort } from "@d-engine/harness";
 import type { Command } from "commander";
 import { expect, it } from "vitest";
-import { reportError } from "../../src/cli/report-error.js";
-import { buildProgram } from "../../src/cli/run-cli.js";
-import { capture } from "../captured-io.js";
+import { reportError } from "../../../src/cli/report-error.ts";
+import { buildProgram } from "../../../src/cli/run-cli.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
 
 /** Runs a command whose default endpoint is a closed port, because a real node may be on 9081. */
 async function stderrOf(line: string): Promise<string> {

@@ -1,16 +1,16 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { systemClock } from "@d-engine/client/internal";
-import { EtcdClient, snapshotPieces } from "@d-engine/etcd";
-import { Auth, KV, Lease, Permission_Type } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
-import type { EtcdLike } from "../../../etcd/test/bed.js";
-import { EtcdProcess, hasEtcd } from "../../../etcd/test/etcd-process.js";
-import { readEtcdFile } from "../../src/cli/etcd/copy.js";
-import { opener } from "../../src/cli/etcd/source.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { capture } from "../captured-io.js";
-import { bytes, http, ServeBed } from "../etcd-serve/serve-bed.js";
+import { readEtcdFile } from "../../../src/cli/etcd/copy.ts";
+import { opener } from "../../../src/cli/etcd/source.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { systemClock } from "../../../src/client/api/system-clock.ts";
+import { EtcdClient, snapshotPieces } from "../../../src/etcd/index.ts";
+import { Auth, KV, Lease, Permission_Type } from "../../../src/wire/proto/etcd.ts";
+import type { EtcdLike } from "../../etcd/bed.ts";
+import { EtcdProcess, hasEtcd } from "../../etcd/etcd-process.ts";
+import { capture } from "../captured-io.ts";
+import { bytes, http, ServeBed } from "../etcd-serve/serve-bed.ts";
 
 async function run(...args: string[]) {
   const { io, result } = capture();

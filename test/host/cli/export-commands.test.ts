@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import type { CliIo } from "../../src/cli/cli-io.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { importKeys } from "../../src/index.js";
-import { capture } from "../captured-io.js";
-import { readyEngine, temporaryDirectory } from "../engine-in.js";
-import { lineOf } from "../export-tools.js";
+import type { CliIo } from "../../../src/cli/cli-io.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { importKeys } from "../../../src/index.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
+import { readyEngine, temporaryDirectory } from "../engine-in.ts";
+import { lineOf } from "../export-tools.ts";
 
 async function run(args: readonly string[], stdin = "", streams: Partial<CliIo> = {}) {
   const { io, result } = capture(stdin);

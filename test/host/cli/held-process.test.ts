@@ -2,9 +2,9 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
-import { CLI } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { StandaloneEngine } from "../../src/standalone-engine.js";
+import { StandaloneEngine } from "../../../src/host/standalone-engine.ts";
+import { CLI } from "../../../tools/harness/index.ts";
 
 let folder: string;
 let server: StandaloneEngine;

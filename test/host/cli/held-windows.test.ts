@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { isWindows, skipAllIf } from "../../../../tools/checks/platforms/skips.js";
-import { StandaloneEngine } from "../../src/index.js";
-import { command, scratchFolder } from "../engine-processes.js";
+import { StandaloneEngine } from "../../../src/index.ts";
+import { isWindows, skipAllIf } from "../../../tools/checks/platforms/skips.ts";
+import { command, scratchFolder } from "../engine-processes.ts";
 
 /** Creates a batch file that runs a script, as npm does for the commands of a package. */
 function batchFile(script: string): string {

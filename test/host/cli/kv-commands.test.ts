@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { cliLogger } from "../../src/cli/cli-logger.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { StandaloneEngine } from "../../src/standalone-engine.js";
-import { capture } from "../captured-io.js";
+import { cliLogger } from "../../../src/cli/cli-logger.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { connect } from "../../../src/client/index.ts";
+import { StandaloneEngine } from "../../../src/host/standalone-engine.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
 
 let folder: string;
 let server: StandaloneEngine;

@@ -1,14 +1,14 @@
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { acquireLock, elect, semaphore, tryLock } from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { isWindows } from "../../../../tools/checks/platforms/skips.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../../src/index.js";
-import { capture } from "../captured-io.js";
-import { command, scratchFolder } from "../engine-processes.js";
-import { startWatchedApp, type WatchedApp } from "../watched-app.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { acquireLock, elect, semaphore, tryLock } from "../../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { isWindows } from "../../../tools/checks/platforms/skips.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
+import { command, scratchFolder } from "../engine-processes.ts";
+import { startWatchedApp, type WatchedApp } from "../watched-app.ts";
 
 async function run(...args: readonly string[]) {
   const { io, result } = capture();

@@ -3,9 +3,9 @@ import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { writeNewFile } from "@d-engine/backup/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { smallDisk } from "../../../server/test/small-disk.js";
+import { writeNewFile } from "../../../src/member/backup/targets/new-file.ts";
+import { smallDisk } from "../../server/small-disk.ts";
 
 let folder: string;
 let file: string;

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CLI, freePort, NodeProcess } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { reportsSlowLoop } from "../busy-machine.js";
+import { CLI, freePort, NodeProcess } from "../../../tools/harness/index.ts";
+import { reportsSlowLoop } from "../busy-machine.ts";
 
 let folder: string;
 let listen: string;

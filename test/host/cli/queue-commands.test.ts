@@ -1,16 +1,16 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { bullmqBackend } from "@d-engine/adapters/bullmq";
-import { PermanentFailure, type Queue, queue } from "@d-engine/jobs";
 import { Queue as BullQueue } from "bullmq";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { QueueStore } from "../../../jobs/src/store/queue-store.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../../src/index.js";
-import { capture } from "../captured-io.js";
-import { command, small } from "../engine-processes.js";
-import { addFailed, TRICKY, troubledQueue } from "../troubled-queue.js";
+import { bullmqBackend } from "../../../src/adapters/bullmq/index.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { PermanentFailure, type Queue, queue } from "../../../src/jobs/index.ts";
+import { QueueStore } from "../../../src/jobs/store/queue-store.ts";
+import { capture } from "../captured-io.ts";
+import { command, small } from "../engine-processes.ts";
+import { addFailed, TRICKY, troubledQueue } from "../troubled-queue.ts";
 
 let folder: string;
 let engine: EmbeddedEngine;

@@ -11,13 +11,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { isEngineError } from "@d-engine/core";
-import type { RepairReport } from "@d-engine/server";
-import { inspectSnapshot } from "@d-engine/server";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../../src/embedded-engine.js";
-import { capture } from "../captured-io.js";
+import { isEngineError } from "../../../src/base/errors.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { EmbeddedEngine } from "../../../src/host/embedded-engine.ts";
+import { inspectSnapshot } from "../../../src/member/backup/format/inspect-snapshot.ts";
+import type { RepairReport } from "../../../src/member/server/repair/repair-report.ts";
+import { capture } from "../captured-io.ts";
 
 const tuning = { segmentBytes: 4 << 20 };
 const startedMicros = Date.now() * 1_000;

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedEngine, restoreDirectory } from "../../src/index.js";
-import { command } from "../backup-tools.js";
+import { EmbeddedEngine, restoreDirectory } from "../../../src/index.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { command } from "../backup-tools.ts";
 
 let folder: string;
 let file: string;

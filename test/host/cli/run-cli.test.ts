@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
-import { ENGINE_DEFAULTS } from "@d-engine/server";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { StandaloneEngine } from "../../src/standalone-engine.js";
-import { type Captured, capture } from "../captured-io.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { StandaloneEngine } from "../../../src/host/standalone-engine.ts";
+import { ENGINE_DEFAULTS } from "../../../src/member/server/settings/options.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { type Captured, capture } from "../captured-io.ts";
 
 interface CliResult extends Captured {
   readonly code: number;

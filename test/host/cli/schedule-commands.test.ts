@@ -1,11 +1,11 @@
-import { schedule } from "@d-engine/coordination";
-import { freePort } from "@d-engine/harness";
-import { queue } from "@d-engine/jobs";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine } from "../../src/index.js";
-import { capture } from "../captured-io.js";
-import { putMissedSchedule, putStuckLock } from "../mounted-app.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { schedule } from "../../../src/coordination/index.ts";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { queue } from "../../../src/jobs/index.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
+import { putMissedSchedule, putStuckLock } from "../mounted-app.ts";
 
 let engine: EmbeddedEngine;
 beforeAll(async () => {

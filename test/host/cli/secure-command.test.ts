@@ -1,13 +1,13 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { type ConnectOptions, connectLazily } from "@d-engine/client";
-import { freeAddresses } from "@d-engine/harness";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { EmbeddedEngine, loadConfig } from "../../src/index.js";
-import { capture } from "../captured-io.js";
-import { scratchFolder, small } from "../engine-processes.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { type ConnectOptions, connectLazily } from "../../../src/client/index.ts";
+import { EmbeddedEngine, loadConfig } from "../../../src/index.ts";
+import { freeAddresses } from "../../../tools/harness/index.ts";
+import { capture } from "../captured-io.ts";
+import { scratchFolder, small } from "../engine-processes.ts";
 
 let [dataDir, out, first, second] = ["", "", "", ""];
 let engine: EmbeddedEngine;

@@ -1,11 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../../server/test/certificates.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { capture } from "../captured-io.js";
-import { engineIn, temporaryDirectory } from "../engine-in.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { Authority, hasOpenssl } from "../../server/certificates.ts";
+import { capture } from "../captured-io.ts";
+import { engineIn, temporaryDirectory } from "../engine-in.ts";
 
 describe.skipIf(!hasOpenssl)("commands over TLS (needs openssl)", () => {
   it("present a client certificate, trust the given CA, and report a missing file", async () => {

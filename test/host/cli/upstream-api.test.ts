@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { startKvServer } from "../../../client/test/kv-server.js";
-import { startContractServer } from "../../../server/test/contract-server.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import { capture } from "../captured-io.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { startKvServer } from "../../client/kv-server.ts";
+import { startContractServer } from "../../server/contract-server.ts";
+import { capture } from "../captured-io.ts";
 
 it("the CLI works with a server that implements only the upstream d-engine API, and reports unsupported features", async () => {
   await using kv = await startKvServer();

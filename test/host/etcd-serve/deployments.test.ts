@@ -11,17 +11,17 @@ import {
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { CLI, freePort } from "@d-engine/harness";
-import { Cluster, KV } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
-import { BoltFile } from "../../../etcd/src/bolt/bolt-file.js";
-import { leafElement } from "../../../etcd/src/bolt/pages.js";
-import { Authority, hasOpenssl } from "../../../server/test/certificates.js";
-import { notifySystemd } from "../../src/cli/etcd/serve/notify-systemd.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import type { Environment } from "../../src/config/environment.js";
-import { capture } from "../captured-io.js";
-import { bytes, http, memberLines, ServeBed } from "./serve-bed.js";
+import { notifySystemd } from "../../../src/cli/etcd/serve/notify-systemd.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { BoltFile } from "../../../src/etcd/bolt/bolt-file.ts";
+import { leafElement } from "../../../src/etcd/bolt/pages.ts";
+import type { Environment } from "../../../src/host/config/environment.ts";
+import { Cluster, KV } from "../../../src/wire/proto/etcd.ts";
+import { CLI, freePort } from "../../../tools/harness/index.ts";
+import { Authority, hasOpenssl } from "../../server/certificates.ts";
+import { capture } from "../captured-io.ts";
+import { bytes, http, memberLines, ServeBed } from "./serve-bed.ts";
 
 const ourProgram = [process.execPath, CLI, "etcd", "serve"];
 const ready = "ready to serve client requests";

@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
-import { retentionOf } from "../../src/cli/etcd/serve/engine-settings.js";
-import { parseValue } from "../../src/cli/etcd/serve/flag-values.js";
-import { readFlags } from "../../src/cli/etcd/serve/read-flags.js";
-import { runCli } from "../../src/cli/run-cli.js";
-import type { Environment } from "../../src/config/environment.js";
-import { capture } from "../captured-io.js";
-import { ServeBed } from "./serve-bed.js";
+import { retentionOf } from "../../../src/cli/etcd/serve/engine-settings.ts";
+import { parseValue } from "../../../src/cli/etcd/serve/flag-values.ts";
+import { readFlags } from "../../../src/cli/etcd/serve/read-flags.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import type { Environment } from "../../../src/host/config/environment.ts";
+import { capture } from "../captured-io.ts";
+import { ServeBed } from "./serve-bed.ts";
 
 function flagsOf(line: string, environment: Environment = {}) {
   const request = readFlags(line.split(" ").filter(Boolean), environment);

@@ -1,11 +1,11 @@
-import { silentLogger } from "@d-engine/core";
-import { Cluster, KV } from "@d-engine/proto/etcd";
 import { describe, expect, it, vi } from "vitest";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
 import {
   COMPACT_EVERY_MS,
   compactByRevision,
-} from "../../src/cli/etcd/serve/compact-by-revision.js";
-import { bytes, memberLines, ServeBed } from "./serve-bed.js";
+} from "../../../src/cli/etcd/serve/compact-by-revision.ts";
+import { Cluster, KV } from "../../../src/wire/proto/etcd.ts";
+import { bytes, memberLines, ServeBed } from "./serve-bed.ts";
 
 describe("a member of etcd serve", () => {
   it("joins only after member add, and keeps its names in the list while it is down", async () => {

@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { Cluster } from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
-import { runCli } from "../../src/cli/run-cli.js";
-import { capture } from "../captured-io.js";
-import { memberLines, ServeBed } from "./serve-bed.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { Cluster } from "../../../src/wire/proto/etcd.ts";
+import { capture } from "../captured-io.ts";
+import { memberLines, ServeBed } from "./serve-bed.ts";
 
 const quick = ["--heartbeat-interval=30", "--election-timeout=150"];
 

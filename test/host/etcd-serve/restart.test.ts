@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Etcd3 } from "etcd3";
 import { expect, it } from "vitest";
-import { ServeBed } from "./serve-bed.js";
+import { ServeBed } from "./serve-bed.ts";
 
 it("keeps the watch of an etcd3 client whose login is older than its TTL through a restart", async () => {
   await using bed = new ServeBed();

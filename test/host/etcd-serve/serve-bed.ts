@@ -3,17 +3,17 @@ import { request as requestHttp } from "node:http";
 import { type RequestOptions, request as requestHttps } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { ClientTls } from "@d-engine/client";
-import { nodeChannel } from "@d-engine/client/internal";
-import { freePort } from "@d-engine/harness";
-import { Cluster } from "@d-engine/proto/etcd";
-import { tlsSourceOf } from "@d-engine/rpc/http2";
-import { EtcdChannel } from "../../../etcd/test/etcd-channel.js";
-import { planNode } from "../../src/cli/etcd/serve/plan-node.js";
-import { readFlags } from "../../src/cli/etcd/serve/read-flags.js";
-import type { Environment } from "../../src/config/environment.js";
-import { StandaloneEngine } from "../../src/standalone-engine.js";
-import { reportsSlowLoop } from "../busy-machine.js";
+import { planNode } from "../../../src/cli/etcd/serve/plan-node.ts";
+import { readFlags } from "../../../src/cli/etcd/serve/read-flags.ts";
+import { nodeChannel } from "../../../src/client/connections/default-ports.ts";
+import type { ClientTls } from "../../../src/client/index.ts";
+import type { Environment } from "../../../src/host/config/environment.ts";
+import { StandaloneEngine } from "../../../src/host/standalone-engine.ts";
+import { Cluster } from "../../../src/wire/proto/etcd.ts";
+import { tlsSourceOf } from "../../../src/wire/rpc/client/client-tls.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { EtcdChannel } from "../../etcd/etcd-channel.ts";
+import { reportsSlowLoop } from "../busy-machine.ts";
 
 /** A temporary folder, and everything that a test of `etcd serve` has to close. */
 export class ServeBed implements AsyncDisposable {

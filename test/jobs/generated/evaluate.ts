@@ -1,5 +1,5 @@
-import type { Job, StepContext } from "../../src/index.js";
-import type { Program, StepNode } from "./program.js";
+import type { Job, StepContext } from "../../../src/jobs/index.ts";
+import type { Program, StepNode } from "./program.ts";
 
 export interface JobData {
   /** Unique. That of a child is made of its parent's. */

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from "vitest";
-import { seed as firstSeed } from "../../../../tools/checks/seed.js";
-import { slowRepeats } from "../../../../tools/checks/thorough.js";
-import { simulate } from "../../../testing/src/index.js";
-import { CLUSTER_FAULTS, numbers } from "../queue-bed.js";
-import { Trial } from "./trial.js";
+import { simulate } from "../../../src/testing/index.ts";
+import { seed as firstSeed } from "../../../tools/checks/seed.ts";
+import { slowRepeats } from "../../../tools/checks/thorough.ts";
+import { CLUSTER_FAULTS, numbers } from "../queue-bed.ts";
+import { Trial } from "./trial.ts";
 
 /** The simulator's checks scan all keys, so many small trials are faster than a few large ones. */
 const handlersPerSeed = 4;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
-import type { Job } from "../../src/index.js";
-import { Evaluation, type JobData, named, type Path, type Surroundings } from "./evaluate.js";
-import type { Delivery, Story } from "./story.js";
+import type { Job } from "../../../src/jobs/index.ts";
+import { Evaluation, type JobData, named, type Path, type Surroundings } from "./evaluate.ts";
+import type { Delivery, Story } from "./story.ts";
 
 interface OpenCall {
   resolve(value: unknown): void;

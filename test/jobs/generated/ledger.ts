@@ -1,5 +1,5 @@
-import type { Prng } from "../../../simulator/src/index.js";
-import { numbers } from "../queue-bed.js";
+import type { Prng } from "../../../src/simulator/prng.ts";
+import { numbers } from "../queue-bed.ts";
 
 export interface SagaNode {
   kind: string;

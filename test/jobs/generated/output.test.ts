@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { seed } from "../../../../tools/checks/seed.js";
-import { type SimulatedCluster, simulate } from "../../../testing/src/index.js";
-import type { Job, OutputEvent } from "../../src/index.js";
-import { eventsOf, shownOf } from "../output-bed.js";
-import { numbers, QueueBed } from "../queue-bed.js";
+import type { Job, OutputEvent } from "../../../src/jobs/index.ts";
+import { type SimulatedCluster, simulate } from "../../../src/testing/index.ts";
+import { seed } from "../../../tools/checks/seed.ts";
+import { eventsOf, shownOf } from "../output-bed.ts";
+import { numbers, QueueBed } from "../queue-bed.ts";
 
 const kinds = [
   "emit",

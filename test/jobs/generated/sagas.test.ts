@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
-import { withLock } from "@d-engine/coordination";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { seed as firstSeed } from "../../../../tools/checks/seed.js";
-import { slowRepeats } from "../../../../tools/checks/thorough.js";
-import { Prng } from "../../../simulator/src/index.js";
-import { type SimulatedCluster, simulate } from "../../../testing/src/index.js";
-import { type Queue, queue } from "../../src/index.js";
-import { gate, testQueue } from "../engine-bed.js";
-import { fileWith } from "../isolated-bed.js";
-import { forever, numbers } from "../queue-bed.js";
-import { audit, drawOrder, type LedgerEntry, type Order } from "./ledger.js";
+import { withLock } from "../../../src/coordination/index.ts";
+import { type Queue, queue } from "../../../src/jobs/index.ts";
+import { Prng } from "../../../src/simulator/prng.ts";
+import { type SimulatedCluster, simulate } from "../../../src/testing/index.ts";
+import { seed as firstSeed } from "../../../tools/checks/seed.ts";
+import { slowRepeats } from "../../../tools/checks/thorough.ts";
+import { gate, testQueue } from "../engine-bed.ts";
+import { fileWith } from "../isolated-bed.ts";
+import { forever, numbers } from "../queue-bed.ts";
+import { audit, drawOrder, type LedgerEntry, type Order } from "./ledger.ts";
 import { limiter, runSaga } from "./saga.mjs";
 
 const ordersPerSeed = 4;

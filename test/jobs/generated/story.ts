@@ -1,4 +1,4 @@
-import type { JobData, Path } from "./evaluate.js";
+import type { JobData, Path } from "./evaluate.ts";
 
 /** One call of a step's function. */
 export interface Effect {

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
-import { isEngineError } from "../../../core/src/index.js";
-import { Prng } from "../../../simulator/src/index.js";
-import type { SimulatedCluster } from "../../../testing/src/index.js";
-import { type Job, type JobInfo, queue } from "../../src/index.js";
-import { QueueStore } from "../../src/store/queue-store.js";
-import { readHeads } from "../../src/store/read-jobs.js";
-import { gate } from "../engine-bed.js";
-import { forever, numbers, skewedClient } from "../queue-bed.js";
-import { Evaluation, type JobData, named, STEP_TIMEOUT_MS, type Surroundings } from "./evaluate.js";
-import { Interpreter } from "./interpret.js";
-import { drawProgram } from "./program.js";
-import { type Delivery, type Effect, Story } from "./story.js";
+import { isEngineError } from "../../../src/base/errors.ts";
+import { type Job, type JobInfo, queue } from "../../../src/jobs/index.ts";
+import { QueueStore } from "../../../src/jobs/store/queue-store.ts";
+import { readHeads } from "../../../src/jobs/store/read-jobs.ts";
+import { Prng } from "../../../src/simulator/prng.ts";
+import type { SimulatedCluster } from "../../../src/testing/index.ts";
+import { gate } from "../engine-bed.ts";
+import { forever, numbers, skewedClient } from "../queue-bed.ts";
+import { Evaluation, type JobData, named, STEP_TIMEOUT_MS, type Surroundings } from "./evaluate.ts";
+import { Interpreter } from "./interpret.ts";
+import { drawProgram } from "./program.ts";
+import { type Delivery, type Effect, Story } from "./story.ts";
 
 const faultsMs = 8_000;
 const endsWithinMs = 240_000;

@@ -1,8 +1,8 @@
-import type { RaftNode } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { ScenarioWorld } from "../scenarios/scenario-world.js";
-import { change } from "../support/messages.js";
+import type { RaftNode } from "../../../src/raft/raft-node.ts";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { ScenarioWorld } from "../scenarios/scenario-world.ts";
+import { change } from "../support/messages.ts";
 
 const electionTimeoutMs = 1000;
 

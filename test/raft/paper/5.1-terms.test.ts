@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeCandidate, arrangeLeader, DrivenNode } from "../support/driven-node.js";
+import { arrangeCandidate, arrangeLeader, DrivenNode } from "../support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -8,7 +8,7 @@ import {
   preVoteAnswer,
   requestVote,
   voteAnswer,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 describe("§5.1 terms", () => {
   it.each([

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { Prng } from "../random/prng.js";
-import { arrangeCandidate, arrangeLeader, DrivenNode } from "../support/driven-node.js";
+import { Prng } from "../random/prng.ts";
+import { arrangeCandidate, arrangeLeader, DrivenNode } from "../support/driven-node.ts";
 import {
   appendEntries,
   effects,
@@ -10,7 +10,7 @@ import {
   preVoteAnswer,
   requestVote,
   voteAnswer,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 describe("§5.2 leader election", () => {
   it("a server starts as a follower", () => {

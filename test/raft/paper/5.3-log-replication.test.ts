@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -13,7 +13,7 @@ import {
   matched,
   noop,
   type Position,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 describe("§5.3 log replication", () => {
   it("a leader appends a command as a new entry and sends it to the others in parallel", () => {

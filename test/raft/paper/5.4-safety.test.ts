@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -9,7 +9,7 @@ import {
   noop,
   type Position,
   requestVote,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 describe("§5.4.1 election restriction", () => {
   it.each<{ name: string; own: number[]; asked: Position; granted: boolean }>([

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { arrangeCandidate, arrangeLeader, DrivenNode } from "../support/driven-node.js";
+import { arrangeCandidate, arrangeLeader, DrivenNode } from "../support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
   matched,
   preVoteAnswer,
   voteAnswer,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 /** The outgoing voters are 1, 4 and 5; the incoming voters are 1, 2 and 3. */
 const joint = { voters: [1, 2, 3], outgoing: [1, 4, 5] };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../support/driven-node.js";
-import { appendAnswer, appendEntries, matched, noop } from "../support/messages.js";
+import { arrangeLeader, DrivenNode } from "../support/driven-node.ts";
+import { appendAnswer, appendEntries, matched, noop } from "../support/messages.ts";
 
 describe("§8 client interaction", () => {
   it("a follower refuses proposals and names the most recent leader it has heard from", () => {

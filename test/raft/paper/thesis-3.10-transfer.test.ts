@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../support/driven-node.js";
+import { arrangeLeader, DrivenNode } from "../support/driven-node.ts";
 import {
   appendAnswer,
   appendEntries,
@@ -9,7 +9,7 @@ import {
   inTerm,
   matched,
   requestVote,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 function transfer(leader: DrivenNode, target: number) {
   const requestId = leader.nextRequest();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { arrangeLeader, DrivenNode } from "../support/driven-node.js";
-import { appendAnswer, appendEntries, at, inTerm, matched } from "../support/messages.js";
+import { arrangeLeader, DrivenNode } from "../support/driven-node.ts";
+import { appendAnswer, appendEntries, at, inTerm, matched } from "../support/messages.ts";
 
 const answer = (round: number, index: number, promiseMs = 1000) =>
   appendAnswer({ term: 1, round, promiseMs, result: matched([1, index]) });

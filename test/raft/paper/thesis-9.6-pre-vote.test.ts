@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { DrivenNode } from "../support/driven-node.js";
+import { DrivenNode } from "../support/driven-node.ts";
 import {
   appendEntries,
   effects,
@@ -8,7 +8,7 @@ import {
   preVote,
   preVoteAnswer,
   requestVote,
-} from "../support/messages.js";
+} from "../support/messages.ts";
 
 describe("thesis §9.6 pre-vote", () => {
   it("a server asks whether it could win before it increments its term", () => {

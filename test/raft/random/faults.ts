@@ -1,8 +1,9 @@
-import type { InputEvent, NodeId } from "@d-engine/core";
-import { bytesOf } from "../support/messages.js";
-import { changeMembers } from "./membership.js";
-import type { RandomWorld } from "./random-world.js";
-import type { SimulatedProcess } from "./simulated-process.js";
+import type { NodeId } from "../../../src/base/ids.ts";
+import type { InputEvent } from "../../../src/raft/effects.ts";
+import { bytesOf } from "../support/messages.ts";
+import { changeMembers } from "./membership.ts";
+import type { RandomWorld } from "./random-world.ts";
+import type { SimulatedProcess } from "./simulated-process.ts";
 
 /** Schedules random client requests and faults until the world is healed. */
 export function scheduleFaults(world: RandomWorld): void {

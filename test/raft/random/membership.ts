@@ -1,8 +1,9 @@
-import type { MembershipChange, MembershipConfiguration } from "@d-engine/core";
-import { change } from "../support/messages.js";
-import type { Prng } from "./prng.js";
-import type { RandomWorld } from "./random-world.js";
-import type { SimulatedProcess } from "./simulated-process.js";
+import type { MembershipChange } from "../../../src/raft/entry.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import { change } from "../support/messages.ts";
+import type { Prng } from "./prng.ts";
+import type { RandomWorld } from "./random-world.ts";
+import type { SimulatedProcess } from "./simulated-process.ts";
 
 /** Proposes a random membership change to one node. Most are valid, but many are not. */
 export function changeMembers(world: RandomWorld, process: SimulatedProcess): void {

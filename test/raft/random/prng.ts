@@ -1,4 +1,4 @@
-import type { Random } from "@d-engine/core";
+import type { Random } from "../../../src/base/ports/random.ts";
 
 /** A small seeded generator (splitmix32): the same seed gives the same run. */
 export class Prng implements Random {

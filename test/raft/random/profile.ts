@@ -1,6 +1,6 @@
-import { type RaftOptions, resolveRaftOptions } from "@d-engine/core";
-import type { Arranged } from "../support/driven-node.js";
-import type { Prng } from "./prng.js";
+import { type RaftOptions, resolveRaftOptions } from "../../../src/raft/options.ts";
+import type { Arranged } from "../support/driven-node.ts";
+import type { Prng } from "./prng.ts";
 
 /** The cluster and fault settings for one seed. Some seeds disable whole classes of faults. */
 export interface Profile {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { RandomWorld } from "./random-world.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
+import { RandomWorld } from "./random-world.ts";
 
 /** `RAFT_SEED=123` runs only that seed; `RAFT_SEEDS=5000` sets the number of seeds. */
 const { RAFT_SEED, RAFT_SEEDS } = process.env;

@@ -1,24 +1,19 @@
-import type {
-  Effects,
-  Envelope,
-  LogIndex,
-  MembershipConfiguration,
-  Message,
-  NodeId,
-  RequestId,
-} from "@d-engine/core";
-import { ClusterChecker } from "@d-engine/core/testing";
-import { committedConfiguration } from "../support/committed-configuration.js";
-import { configurationOf } from "../support/driven-node.js";
-import type { Member, MemberHost } from "../support/member.js";
-import { at } from "../support/messages.js";
-import { EventQueue } from "./event-queue.js";
-import { propose, scheduleFaults } from "./faults.js";
-import { Prng } from "./prng.js";
-import { drawProfile, optionsOf, type Profile } from "./profile.js";
-import { RequestTracker } from "./request-tracker.js";
-import { SimulatedProcess } from "./simulated-process.js";
-import { SnapshotCourier } from "./snapshot-courier.js";
+import type { LogIndex, NodeId, RequestId } from "../../../src/base/ids.ts";
+import type { Effects } from "../../../src/raft/effects.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import type { Envelope, Message } from "../../../src/raft/message.ts";
+import { ClusterChecker } from "../../../src/raft/testing/cluster-checker.ts";
+import { committedConfiguration } from "../support/committed-configuration.ts";
+import { configurationOf } from "../support/driven-node.ts";
+import type { Member, MemberHost } from "../support/member.ts";
+import { at } from "../support/messages.ts";
+import { EventQueue } from "./event-queue.ts";
+import { propose, scheduleFaults } from "./faults.ts";
+import { Prng } from "./prng.ts";
+import { drawProfile, optionsOf, type Profile } from "./profile.ts";
+import { RequestTracker } from "./request-tracker.ts";
+import { SimulatedProcess } from "./simulated-process.ts";
+import { SnapshotCourier } from "./snapshot-courier.ts";
 
 /**
  * A cluster of bare Raft nodes in virtual time, with all faults drawn from one seed. Every step is

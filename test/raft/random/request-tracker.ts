@@ -1,4 +1,5 @@
-import type { LogIndex, NodeId, Reply, RequestId } from "@d-engine/core";
+import type { LogIndex, NodeId, RequestId } from "../../../src/base/ids.ts";
+import type { Reply } from "../../../src/raft/effects.ts";
 
 interface OpenRequest {
   readonly owner: NodeId;

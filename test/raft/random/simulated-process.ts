@@ -1,9 +1,10 @@
-import type { Effects, InputEvent, LogIndex } from "@d-engine/core";
-import { Member, type MemberHost, type StartOptions } from "../support/member.js";
-import { at, id } from "../support/messages.js";
-import type { EventQueue } from "./event-queue.js";
-import type { Prng } from "./prng.js";
-import type { Profile } from "./profile.js";
+import type { LogIndex } from "../../../src/base/ids.ts";
+import type { Effects, InputEvent } from "../../../src/raft/effects.ts";
+import { Member, type MemberHost, type StartOptions } from "../support/member.ts";
+import { at, id } from "../support/messages.ts";
+import type { EventQueue } from "./event-queue.ts";
+import type { Prng } from "./prng.ts";
+import type { Profile } from "./profile.ts";
 
 /** A node in its own simulated process, with a drifting clock, pauses and a state machine. */
 export class SimulatedProcess {

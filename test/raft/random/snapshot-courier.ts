@@ -1,16 +1,15 @@
-import {
-  assertNever,
-  type InstallSnapshot,
-  type InstallSnapshotResponse,
-  type LogId,
-  type NodeId,
-  type SnapshotLabel,
-  type SnapshotWork,
-} from "@d-engine/core";
-import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-assembler.js";
-import { at } from "../support/messages.js";
-import type { RandomWorld } from "./random-world.js";
-import type { SimulatedProcess } from "./simulated-process.js";
+import type { LogId, NodeId } from "../../../src/base/ids.ts";
+import { assertNever } from "../../../src/base/invariant.ts";
+import type { SnapshotWork } from "../../../src/raft/effects.ts";
+import type {
+  InstallSnapshot,
+  InstallSnapshotResponse,
+  SnapshotLabel,
+} from "../../../src/raft/message.ts";
+import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-assembler.ts";
+import { at } from "../support/messages.ts";
+import type { RandomWorld } from "./random-world.ts";
+import type { SimulatedProcess } from "./simulated-process.ts";
 
 interface Transfer {
   readonly run: number;

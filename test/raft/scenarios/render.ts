@@ -1,17 +1,11 @@
-import {
-  type AppendResult,
-  assertNever,
-  type Effects,
-  type Entry,
-  type HardState,
-  type LogId,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type Message,
-  type RaftStatus,
-  type Reply,
-} from "@d-engine/core";
-import { textOf } from "../support/messages.js";
+import type { LogId } from "../../../src/base/ids.ts";
+import { assertNever } from "../../../src/base/invariant.ts";
+import type { Effects, HardState, Reply } from "../../../src/raft/effects.ts";
+import type { Entry, MembershipChange } from "../../../src/raft/entry.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import type { AppendResult, Message } from "../../../src/raft/message.ts";
+import type { RaftStatus } from "../../../src/raft/status.ts";
+import { textOf } from "../support/messages.ts";
 
 /** Formats a log position as `term.index`. */
 export function position({ term, index }: LogId): string {

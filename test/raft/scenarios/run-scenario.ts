@@ -1,7 +1,8 @@
-import type { MembershipChange, NodeStatus, RaftOptionsInput } from "@d-engine/core";
-import { at, bytesOf, change, id } from "../support/messages.js";
-import { list, membersText, message, statusLines } from "./render.js";
-import { ScenarioWorld } from "./scenario-world.js";
+import type { MembershipChange, NodeStatus } from "../../../src/raft/entry.ts";
+import type { RaftOptionsInput } from "../../../src/raft/options.ts";
+import { at, bytesOf, change, id } from "../support/messages.ts";
+import { list, membersText, message, statusLines } from "./render.ts";
+import { ScenarioWorld } from "./scenario-world.ts";
 
 /**
  * Runs a scenario and returns it with its output. Commands start at the beginning of a line.

@@ -1,9 +1,11 @@
-import type { InstallSnapshot, LogId, NodeId, SnapshotLabel, SnapshotWork } from "@d-engine/core";
-import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-assembler.js";
-import type { Member } from "../support/member.js";
-import { at, id } from "../support/messages.js";
-import { position } from "./render.js";
-import type { ScenarioWorld } from "./scenario-world.js";
+import type { LogId, NodeId } from "../../../src/base/ids.ts";
+import type { SnapshotWork } from "../../../src/raft/effects.ts";
+import type { InstallSnapshot, SnapshotLabel } from "../../../src/raft/message.ts";
+import { ChunkAssembler, snapshotLabel, snapshotMessage } from "../support/chunk-assembler.ts";
+import type { Member } from "../support/member.ts";
+import { at, id } from "../support/messages.ts";
+import { position } from "./render.ts";
+import type { ScenarioWorld } from "./scenario-world.ts";
 
 /**
  * Plays the driver's role for snapshots in a scenario. Chunks are received and acknowledged

@@ -1,21 +1,15 @@
-import type {
-  Effects,
-  Envelope,
-  InputEvent,
-  LogIndex,
-  MembershipConfiguration,
-  NodeId,
-  RaftOptionsInput,
-  RequestId,
-} from "@d-engine/core";
-import { resolveRaftOptions } from "@d-engine/core";
-import { ClusterChecker } from "@d-engine/core/testing";
-import { committedConfiguration } from "../support/committed-configuration.js";
-import { type Arranged, configurationOf } from "../support/driven-node.js";
-import { Member, type MemberHost } from "../support/member.js";
-import { at, entries, id, inTerm } from "../support/messages.js";
-import { effectLines, message as messageText } from "./render.js";
-import { ScenarioSnapshots } from "./scenario-snapshots.js";
+import type { LogIndex, NodeId, RequestId } from "../../../src/base/ids.ts";
+import type { Effects, InputEvent } from "../../../src/raft/effects.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import type { Envelope } from "../../../src/raft/message.ts";
+import { type RaftOptionsInput, resolveRaftOptions } from "../../../src/raft/options.ts";
+import { ClusterChecker } from "../../../src/raft/testing/cluster-checker.ts";
+import { committedConfiguration } from "../support/committed-configuration.ts";
+import { type Arranged, configurationOf } from "../support/driven-node.ts";
+import { Member, type MemberHost } from "../support/member.ts";
+import { at, entries, id, inTerm } from "../support/messages.ts";
+import { effectLines, message as messageText } from "./render.ts";
+import { ScenarioSnapshots } from "./scenario-snapshots.ts";
 
 interface InFlight {
   readonly from: NodeId;

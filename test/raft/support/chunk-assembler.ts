@@ -1,4 +1,5 @@
-import type { InstallSnapshot, LogId, SnapshotLabel } from "@d-engine/core";
+import type { LogId } from "../../../src/base/ids.ts";
+import type { InstallSnapshot, SnapshotLabel } from "../../../src/raft/message.ts";
 
 /** Builds a snapshot message whose chunks are one byte each. */
 export function snapshotMessage(fields: {

@@ -1,6 +1,7 @@
-import type { LogIndex, MembershipConfiguration } from "@d-engine/core";
-import type { ClusterChecker } from "@d-engine/core/testing";
-import { ConfigurationLog } from "../../src/membership/configuration-log.js";
+import type { LogIndex } from "../../../src/base/ids.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import { ConfigurationLog } from "../../../src/raft/membership/configuration-log.ts";
+import type { ClusterChecker } from "../../../src/raft/testing/cluster-checker.ts";
 
 /** The configuration that results from applying all committed entries up to `index`. */
 export function committedConfiguration(

@@ -1,18 +1,13 @@
-import {
-  type BatchId,
-  type Effects,
-  type InputEvent,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type Message,
-  RaftNode,
-  type RaftNodeSetup,
-  type RaftOptionsInput,
-  type RaftStatus,
-  type Random,
-  type RequestId,
-  resolveRaftOptions,
-} from "@d-engine/core";
+import type { BatchId, RequestId } from "../../../src/base/ids.ts";
+import type { Random } from "../../../src/base/ports/random.ts";
+import type { Effects, InputEvent } from "../../../src/raft/effects.ts";
+import type { MembershipChange } from "../../../src/raft/entry.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import type { Message } from "../../../src/raft/message.ts";
+import { type RaftOptionsInput, resolveRaftOptions } from "../../../src/raft/options.ts";
+import { RaftNode } from "../../../src/raft/raft-node.ts";
+import type { RaftNodeSetup } from "../../../src/raft/state.ts";
+import type { RaftStatus } from "../../../src/raft/status.ts";
 import {
   at,
   entries,
@@ -22,7 +17,7 @@ import {
   type Position,
   preVoteAnswer,
   voteAnswer,
-} from "./messages.js";
+} from "./messages.ts";
 
 /** A node's state before its first step. Omitted fields get simple defaults. */
 export interface Arranged {

@@ -1,20 +1,15 @@
-import {
-  type Effects,
-  type Envelope,
-  type InputEvent,
-  type LogId,
-  type LogIndex,
-  type MembershipConfiguration,
-  type NodeId,
-  RaftNode,
-  type RaftOptions,
-  type Random,
-} from "@d-engine/core";
-import type { ClusterChecker } from "@d-engine/core/testing";
-import { committedConfiguration } from "./committed-configuration.js";
-import { termRunsOf } from "./driven-node.js";
-import { MemoryDisk } from "./memory-disk.js";
-import { at, logId } from "./messages.js";
+import type { LogId, LogIndex, NodeId } from "../../../src/base/ids.ts";
+import type { Random } from "../../../src/base/ports/random.ts";
+import type { Effects, InputEvent } from "../../../src/raft/effects.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import type { Envelope } from "../../../src/raft/message.ts";
+import type { RaftOptions } from "../../../src/raft/options.ts";
+import { RaftNode } from "../../../src/raft/raft-node.ts";
+import type { ClusterChecker } from "../../../src/raft/testing/cluster-checker.ts";
+import { committedConfiguration } from "./committed-configuration.ts";
+import { termRunsOf } from "./driven-node.ts";
+import { MemoryDisk } from "./memory-disk.ts";
+import { at, logId } from "./messages.ts";
 
 /** The callbacks through which a member reports to its test harness. */
 export interface MemberHost {

@@ -1,15 +1,14 @@
 import {
   type BatchId,
-  type Effects,
-  type Entry,
-  type Envelope,
-  type HardState,
   LOG_ORIGIN,
   type LogId,
   type LogIndex,
   type Term,
-} from "@d-engine/core";
-import { at, batch } from "./messages.js";
+} from "../../../src/base/ids.ts";
+import type { Effects, HardState } from "../../../src/raft/effects.ts";
+import type { Entry } from "../../../src/raft/entry.ts";
+import type { Envelope } from "../../../src/raft/message.ts";
+import { at, batch } from "./messages.ts";
 
 interface Write {
   readonly batch: BatchId;

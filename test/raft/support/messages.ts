@@ -1,24 +1,22 @@
+import type { BatchId, LogId, LogIndex, NodeId, Term } from "../../../src/base/ids.ts";
+import type { Effects } from "../../../src/raft/effects.ts";
 import {
-  type AppendEntries,
-  type AppendEntriesResponse,
-  type AppendResult,
-  type BatchId,
-  type Effects,
   type Entry,
-  type InstallSnapshot,
-  type InstallSnapshotResponse,
-  type LogId,
-  type LogIndex,
   type MembershipChange,
   NOOP,
-  type NodeId,
   type NodeStatus,
-  type PreVote,
-  type PreVoteResponse,
-  type RequestVote,
-  type RequestVoteResponse,
-  type Term,
-} from "@d-engine/core";
+} from "../../../src/raft/entry.ts";
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  AppendResult,
+  InstallSnapshot,
+  InstallSnapshotResponse,
+  PreVote,
+  PreVoteResponse,
+  RequestVote,
+  RequestVoteResponse,
+} from "../../../src/raft/message.ts";
 
 /** Test shorthand for a log position: `[term, index]`. */
 export type Position = readonly [term: number, index: number];

@@ -1,6 +1,11 @@
-import * as proto from "@d-engine/proto";
-import { create, type DescMethod, type MessageInitShape, toBinary } from "@d-engine/proto";
-import * as etcd from "@d-engine/proto/etcd";
+import * as etcd from "../../../src/wire/proto/etcd.ts";
+import * as proto from "../../../src/wire/proto/index.ts";
+import {
+  create,
+  type DescMethod,
+  type MessageInitShape,
+  toBinary,
+} from "../../../src/wire/proto/index.ts";
 
 /**
  * The access that a method requires while authentication is enabled.

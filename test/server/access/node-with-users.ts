@@ -1,17 +1,17 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { silentLogger } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import type { KvNode } from "@d-engine/node";
 import { vi } from "vitest";
-import { etcdLimitsOf } from "../../../d-engine/src/etcd-limits.js";
-import { openAdminPort, openPort } from "../../../d-engine/src/node-port.js";
-import { signToken } from "../../src/auth/token.js";
-import { resolveSettings } from "../../src/settings/options.js";
-import { startKvNode } from "../../src/start-kv-node.js";
-import type { StartedKvNode } from "../../src/started-kv-node.js";
-import { addUsers, authChange } from "../auth-changes.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { etcdLimitsOf } from "../../../src/host/etcd-limits.ts";
+import { openAdminPort, openPort } from "../../../src/host/node-port.ts";
+import type { KvNode } from "../../../src/member/node/kv-node/kv-node.ts";
+import { signToken } from "../../../src/member/server/auth/token.ts";
+import { resolveSettings } from "../../../src/member/server/settings/options.ts";
+import { startKvNode } from "../../../src/member/server/start-kv-node.ts";
+import type { StartedKvNode } from "../../../src/member/server/started-kv-node.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { addUsers, authChange } from "../auth-changes.ts";
 
 /** A complete node: data directory, all services, etcd's API and the console. */
 export interface FullNode extends AsyncDisposable {

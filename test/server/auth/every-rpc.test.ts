@@ -1,14 +1,15 @@
 import { createServer, type Server } from "node:net";
-import { sessionNumberOf } from "@d-engine/client/internal";
-import { decodeSessionResponse, Slab } from "@d-engine/codec";
-import { create, fromBinary, kvService, session, toBinary } from "@d-engine/proto";
-import * as etcd from "@d-engine/proto/etcd";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { callsOf } from "../../../console/src/api/calls.js";
-import type { Overview } from "../../../console/src/cluster/overview.js";
-import { consoleCall } from "../../../d-engine/test/console-call.js";
-import { ROUTES } from "../../../etcd/src/json/routes.js";
-import { identityHeaders } from "../../../node/src/members/handshake.js";
+import { sessionNumberOf } from "../../../src/client/protocol/wire-errors.ts";
+import { callsOf } from "../../../src/console/api/calls.ts";
+import type { Overview } from "../../../src/console/cluster/overview.ts";
+import { ROUTES } from "../../../src/etcd/json/routes.ts";
+import { identityHeaders } from "../../../src/member/node/members/handshake.ts";
+import { decodeSessionResponse } from "../../../src/wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import * as etcd from "../../../src/wire/proto/etcd.ts";
+import { create, fromBinary, kvService, session, toBinary } from "../../../src/wire/proto/index.ts";
+import { consoleCall } from "../../host/console-call.ts";
 import {
   declaredMethods,
   KEY,
@@ -19,7 +20,7 @@ import {
   type Right,
   SESSION_OPERATIONS,
   VALUE,
-} from "../access/method-table.js";
+} from "../access/method-table.ts";
 import {
   enableAuth,
   type FullNode,
@@ -28,9 +29,9 @@ import {
   startFullNode,
   stateOf,
   tokenOf,
-} from "../access/node-with-users.js";
-import { disclosedBy, type Outcome, rawCall } from "../access/raw-call.js";
-import { authChange } from "../auth-changes.js";
+} from "../access/node-with-users.ts";
+import { disclosedBy, type Outcome, rawCall } from "../access/raw-call.ts";
+import { authChange } from "../auth-changes.ts";
 
 const stranger = { nodeId: 9, instanceId: "9".repeat(32), address: await freeAddress() };
 const rows = methodTable({ ...stranger, clusterId: "c".repeat(32) });

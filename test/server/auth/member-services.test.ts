@@ -1,6 +1,6 @@
-import { nodeId } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { type MethodRow, memberRows, PUT_COMMAND } from "../access/method-table.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { type MethodRow, memberRows, PUT_COMMAND } from "../access/method-table.ts";
 import {
   enableAuth,
   type FullNode,
@@ -9,9 +9,9 @@ import {
   startFullNode,
   stateOf,
   tokenOf,
-} from "../access/node-with-users.js";
-import { disclosedBy, type Outcome, rawCall } from "../access/raw-call.js";
-import { authChange } from "../auth-changes.js";
+} from "../access/node-with-users.ts";
+import { disclosedBy, type Outcome, rawCall } from "../access/raw-call.ts";
+import { authChange } from "../auth-changes.ts";
 
 /** The identity that a caller claims. */
 interface Claim {

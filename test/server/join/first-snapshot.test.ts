@@ -1,19 +1,18 @@
 import { crc32 } from "node:zlib";
-import {
-  type Clock,
-  EngineError,
-  LOG_ORIGIN,
-  type LogIndex,
-  type NodeIdentity,
-  nodeId,
-  type OpenedStorage,
-} from "@d-engine/core";
-import { MemoryStorage, nodeClock } from "@d-engine/storage";
 import { expect, it } from "vitest";
-import { beginsEmpty, pullFirstSnapshot } from "../../src/join/first-snapshot.js";
-import { MemorySnapshot, sampleFile } from "../../src/peers/testing/memory-snapshots.js";
-import { dialer } from "../../src/wire/dial.js";
-import { End, open } from "../peers/transport-end.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { LOG_ORIGIN, type LogIndex, nodeId } from "../../../src/base/ids.ts";
+import type { Clock } from "../../../src/base/ports/clock.ts";
+import { beginsEmpty, pullFirstSnapshot } from "../../../src/member/server/join/first-snapshot.ts";
+import {
+  MemorySnapshot,
+  sampleFile,
+} from "../../../src/member/server/peers/testing/memory-snapshots.ts";
+import { dialer } from "../../../src/member/server/wire/dial.ts";
+import type { NodeIdentity, OpenedStorage } from "../../../src/raft/ports/storage-engine.ts";
+import { MemoryStorage } from "../../../src/store/storage/memory/memory-storage.ts";
+import { nodeClock } from "../../../src/store/storage/node/node-clock.ts";
+import { End, open } from "../peers/transport-end.ts";
 
 const identity = (joinedAt: number): NodeIdentity => ({
   nodeId: nodeId(7),

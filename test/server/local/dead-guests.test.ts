@@ -12,17 +12,17 @@ import {
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { silentLogger } from "@d-engine/core";
-import { type LocalSystem, localSystem } from "@d-engine/storage";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { DeadGuests, type DeadGuestsSetup } from "../../src/local/dead-guests.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { DeadGuests, type DeadGuestsSetup } from "../../../src/member/server/local/dead-guests.ts";
 import {
   formatLeaseList,
   type ListHeader,
   ownHeader,
   readLeaseList,
-} from "../../src/local/lease-list.js";
-import { Presence } from "../../src/local/presence.js";
+} from "../../../src/member/server/local/lease-list.ts";
+import { Presence } from "../../../src/member/server/local/presence.ts";
+import { type LocalSystem, localSystem } from "../../../src/store/storage/node/local-system.ts";
 
 let lockDirectory: string;
 let revoked: number[];

@@ -3,18 +3,26 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { ClientTransport, TransportCallOptions } from "@d-engine/client/internal";
-import { LOCAL_FRAME, LOCAL_PREFACE, LocalFrameWriter } from "@d-engine/codec/internal";
-import { EngineError, silentLogger } from "@d-engine/core";
-import type { LocalNode } from "@d-engine/node";
-import { thisPlatform } from "@d-engine/platform";
-import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { FramePort } from "../../src/local/frames/frame-port.js";
-import { FrameTransport } from "../../src/local/frames/frame-transport.js";
-import { rehearseWrites } from "../../src/local/rehearse-writes.js";
-import { nodePorts } from "../../src/wire/node-ports.js";
-import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import type {
+  ClientTransport,
+  TransportCallOptions,
+} from "../../../src/client/protocol/client-transport.ts";
+import type { LocalNode } from "../../../src/member/node/kv-node/local-node.ts";
+import { FramePort } from "../../../src/member/server/local/frames/frame-port.ts";
+import { FrameTransport } from "../../../src/member/server/local/frames/frame-transport.ts";
+import { rehearseWrites } from "../../../src/member/server/local/rehearse-writes.ts";
+import { nodePorts } from "../../../src/member/server/wire/node-ports.ts";
+import { PORT_DEFAULTS } from "../../../src/member/server/wire/port-settings.ts";
+import { thisPlatform } from "../../../src/platform/this-platform.ts";
+import { nodeClock } from "../../../src/store/storage/node/node-clock.ts";
+import {
+  LOCAL_FRAME,
+  LOCAL_PREFACE,
+  LocalFrameWriter,
+} from "../../../src/wire/codec/local-frames.ts";
 
 type WriteRequestOptions = NonNullable<Parameters<LocalNode["write"]>[1]>;
 

@@ -1,9 +1,10 @@
-import { backendOver } from "@d-engine/client/internal";
-import { encodePut, Slab } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type BedClient, follow, StoreBed } from "../../../coordination/test/bed/index.js";
-import { HostSession } from "../../src/local/host-session.js";
-import { WriteQueue } from "../../src/local/write-queue.js";
+import { backendOver } from "../../../src/client/api/kv/backend.ts";
+import { HostSession } from "../../../src/member/server/local/host-session.ts";
+import { WriteQueue } from "../../../src/member/server/local/write-queue.ts";
+import { encodePut } from "../../../src/wire/codec/put-command.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { type BedClient, follow, StoreBed } from "../../coordination/bed/index.ts";
 
 let bed: StoreBed;
 let client: BedClient;

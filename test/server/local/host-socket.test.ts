@@ -4,8 +4,8 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { isWindows, skipAllIf } from "../../../../tools/checks/platforms/skips.js";
-import { HostSocket } from "../../src/local/host-socket.js";
+import { HostSocket } from "../../../src/member/server/local/host-socket.ts";
+import { isWindows, skipAllIf } from "../../../tools/checks/platforms/skips.ts";
 
 skipAllIf(isWindows, "connects to a Unix socket");
 

@@ -3,12 +3,20 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type LocalSystem, localSystem } from "@d-engine/storage";
-import { LOCK_NAME, OwnedDirectory } from "@d-engine/storage/internal";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { formatLeaseList, type ListHeader, ownHeader } from "../../src/local/lease-list.js";
-import { hasOlderProcesses, objectionOfOlderProcesses } from "../../src/local/older-processes.js";
-import { Presence } from "../../src/local/presence.js";
+import {
+  formatLeaseList,
+  type ListHeader,
+  ownHeader,
+} from "../../../src/member/server/local/lease-list.ts";
+import {
+  hasOlderProcesses,
+  objectionOfOlderProcesses,
+} from "../../../src/member/server/local/older-processes.ts";
+import { Presence } from "../../../src/member/server/local/presence.ts";
+import { LOCK_NAME } from "../../../src/store/storage/directory/data-directory.ts";
+import { type LocalSystem, localSystem } from "../../../src/store/storage/node/local-system.ts";
+import { OwnedDirectory } from "../../../src/store/storage/node/owned-directory.ts";
 
 const idOf020 = "0123456789abcdef";
 const idOf030 = "g0123456789abcdef";

@@ -1,16 +1,14 @@
-import { ClientSession } from "@d-engine/client";
-import {
-  type AbstractKvClient,
-  type KvWriteOutcome,
-  type WriteOptions,
-  writeOutcome,
-} from "@d-engine/client/internal";
-import { encodePut, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { follow, StoreBed } from "../../../coordination/test/bed/index.js";
-import { HostSession } from "../../src/local/host-session.js";
-import { WriteQueue } from "../../src/local/write-queue.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import type { AbstractKvClient } from "../../../src/client/api/kv/abstract-kv-client.ts";
+import { writeOutcome } from "../../../src/client/api/kv/encoding-client.ts";
+import type { KvWriteOutcome, WriteOptions } from "../../../src/client/api/kv/kv-port.ts";
+import { ClientSession } from "../../../src/client/index.ts";
+import { HostSession } from "../../../src/member/server/local/host-session.ts";
+import { WriteQueue } from "../../../src/member/server/local/write-queue.ts";
+import { encodePut } from "../../../src/wire/codec/put-command.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { follow, StoreBed } from "../../coordination/bed/index.ts";
 
 const lost = () => new EngineError("OUTCOME_UNKNOWN", "the host closed the connection");
 const overloaded = () => new EngineError("RATE_LIMITED", "too many writes are pending");

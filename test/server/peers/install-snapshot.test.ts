@@ -1,20 +1,19 @@
 import { crc32 } from "node:zlib";
-import {
-  type InstallSnapshot,
-  type InstallSnapshotResponse,
-  nodeId,
-  type Term,
-} from "@d-engine/core";
-import { create, storage, toBinary } from "@d-engine/proto";
-import { CALL_STATUS } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
-import { SnapshotCalls } from "../../src/peers/snapshot-calls.js";
-import { encodeChunk, encodeInstallSnapshot } from "../../src/peers/snapshot-codec.js";
-import { labelOf, sampleFile } from "../../src/peers/testing/memory-snapshots.js";
-import { RecordedChannel } from "../../src/peers/testing/recorded-channel.js";
-import { dialer } from "../../src/wire/dial.js";
-import { PEER_PATHS } from "../../src/wire/peer-methods.js";
-import { droppingAddress, End, open, pair } from "./transport-end.js";
+import { nodeId, type Term } from "../../../src/base/ids.ts";
+import { SnapshotCalls } from "../../../src/member/server/peers/snapshot-calls.ts";
+import {
+  encodeChunk,
+  encodeInstallSnapshot,
+} from "../../../src/member/server/peers/snapshot-codec.ts";
+import { labelOf, sampleFile } from "../../../src/member/server/peers/testing/memory-snapshots.ts";
+import { RecordedChannel } from "../../../src/member/server/peers/testing/recorded-channel.ts";
+import { dialer } from "../../../src/member/server/wire/dial.ts";
+import { PEER_PATHS } from "../../../src/member/server/wire/peer-methods.ts";
+import type { InstallSnapshot, InstallSnapshotResponse } from "../../../src/raft/message.ts";
+import { create, storage, toBinary } from "../../../src/wire/proto/index.ts";
+import { CALL_STATUS } from "../../../src/wire/rpc/call-status.ts";
+import { droppingAddress, End, open, pair } from "./transport-end.ts";
 
 const file = sampleFile(1000);
 const label = labelOf(file);

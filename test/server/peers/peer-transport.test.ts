@@ -1,22 +1,16 @@
-import { encodeAppendEntriesRequest } from "@d-engine/codec";
-import {
-  type AppendEntries,
-  type Entry,
-  type LogIndex,
-  type Message,
-  NOOP,
-  nodeId,
-  type Term,
-} from "@d-engine/core";
-import { identityHeaders } from "@d-engine/node";
 import { describe, expect, it, vi } from "vitest";
-import { RecordedCall } from "../../../node/src/streams/testing/recorded-call.js";
-import { PeerConnection } from "../../src/peers/peer-connection.js";
-import { peerServices } from "../../src/peers/peer-services.js";
-import { received } from "../../src/peers/testing/received-headers.js";
-import { RecordedChannel } from "../../src/peers/testing/recorded-channel.js";
-import { dialer } from "../../src/wire/dial.js";
-import { cluster, droppingAddress, End, open, pair } from "./transport-end.js";
+import { type LogIndex, nodeId, type Term } from "../../../src/base/ids.ts";
+import { identityHeaders } from "../../../src/member/node/members/handshake.ts";
+import { RecordedCall } from "../../../src/member/node/streams/testing/recorded-call.ts";
+import { PeerConnection } from "../../../src/member/server/peers/peer-connection.ts";
+import { peerServices } from "../../../src/member/server/peers/peer-services.ts";
+import { received } from "../../../src/member/server/peers/testing/received-headers.ts";
+import { RecordedChannel } from "../../../src/member/server/peers/testing/recorded-channel.ts";
+import { dialer } from "../../../src/member/server/wire/dial.ts";
+import { type Entry, NOOP } from "../../../src/raft/entry.ts";
+import type { AppendEntries, Message } from "../../../src/raft/message.ts";
+import { encodeAppendEntriesRequest } from "../../../src/wire/codec/append-entries-request.ts";
+import { cluster, droppingAddress, End, open, pair } from "./transport-end.ts";
 
 describe("PeerTransport", () => {
   it("delivers appends in order and returns responses on the same stream", async () => {

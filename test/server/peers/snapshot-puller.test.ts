@@ -1,17 +1,20 @@
 import { crc32 } from "node:zlib";
-import { type Clock, isEngineError, nodeId, type SnapshotLabel, type Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { silentLogger } from "../../../core/src/ports/logger.js";
-import { FEATURE_LEVEL } from "../../../node/src/kv-node/feature-gate.js";
-import { pullSnapshot } from "../../src/peers/snapshot-puller.js";
-import { STREAM_SNAPSHOT_DEFAULTS } from "../../src/peers/stream-snapshot-call.js";
+import { isEngineError } from "../../../src/base/errors.ts";
+import { nodeId, type Term } from "../../../src/base/ids.ts";
+import type { Clock } from "../../../src/base/ports/clock.ts";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { FEATURE_LEVEL } from "../../../src/member/node/kv-node/feature-gate.ts";
+import { pullSnapshot } from "../../../src/member/server/peers/snapshot-puller.ts";
+import { STREAM_SNAPSHOT_DEFAULTS } from "../../../src/member/server/peers/stream-snapshot-call.ts";
 import {
   MemorySnapshot,
   ReceivingStore,
   sampleFile,
-} from "../../src/peers/testing/memory-snapshots.js";
-import { dialer } from "../../src/wire/dial.js";
-import { End, open } from "./transport-end.js";
+} from "../../../src/member/server/peers/testing/memory-snapshots.ts";
+import { dialer } from "../../../src/member/server/wire/dial.ts";
+import type { SnapshotLabel } from "../../../src/raft/message.ts";
+import { End, open } from "./transport-end.ts";
 
 const { chunkBytes, windowChunks } = STREAM_SNAPSHOT_DEFAULTS;
 /** Larger than one window, with a short last chunk. */

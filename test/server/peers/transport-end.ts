@@ -1,15 +1,19 @@
 import { createServer } from "node:net";
-import { type LogIndex, type Message, type NodeId, nodeId } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import { onTestFinished } from "vitest";
-import { silentLogger } from "../../../core/src/ports/logger.js";
-import { FEATURE_LEVEL } from "../../../node/src/kv-node/feature-gate.js";
-import type { PeerIdentity } from "../../../node/src/members/handshake.js";
-import { peerServices } from "../../src/peers/peer-services.js";
-import { PeerTransport, type PeerTransportOptions } from "../../src/peers/peer-transport.js";
-import type { SnapshotSource } from "../../src/peers/snapshot-source.js";
-import { dialer } from "../../src/wire/dial.js";
-import { startLibraryServer } from "../library-server.js";
+import { type LogIndex, type NodeId, nodeId } from "../../../src/base/ids.ts";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { FEATURE_LEVEL } from "../../../src/member/node/kv-node/feature-gate.ts";
+import type { PeerIdentity } from "../../../src/member/node/members/handshake.ts";
+import { peerServices } from "../../../src/member/server/peers/peer-services.ts";
+import {
+  PeerTransport,
+  type PeerTransportOptions,
+} from "../../../src/member/server/peers/peer-transport.ts";
+import type { SnapshotSource } from "../../../src/member/server/peers/snapshot-source.ts";
+import { dialer } from "../../../src/member/server/wire/dial.ts";
+import type { Message } from "../../../src/raft/message.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { startLibraryServer } from "../library-server.ts";
 
 interface Received {
   readonly from: NodeId;

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
+import { repeats } from "../../../tools/checks/thorough.ts";
 import {
   drawHistory,
   drawing,
@@ -8,8 +8,8 @@ import {
   served,
   without,
   withoutRootCopies,
-} from "./store-history.js";
-import type { Image } from "./stored-files.js";
+} from "./store-history.ts";
+import type { Image } from "./stored-files.ts";
 
 const seed = Number(process.env.SEED ?? 1);
 

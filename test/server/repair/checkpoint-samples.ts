@@ -1,15 +1,17 @@
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { encodeWriteCommand, Slab, type WriteCommand } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import type { StoredRoot } from "@d-engine/kv/internal";
-import { openDirectoryRepair } from "@d-engine/storage";
-import { entryOf, testIdentity } from "@d-engine/storage/testing";
-import { decodeRootContent } from "../../src/repair/repair-pages.js";
-import { openStorage, withNode } from "./offline-node.js";
-import { SAMPLE_KEYS } from "./sample-directories.js";
-import { append } from "./stored-faults.js";
-import { type Image, imageOf, withDirectory, write } from "./stored-files.js";
+import type { LogIndex } from "../../../src/base/ids.ts";
+import { decodeRootContent } from "../../../src/member/server/repair/repair-pages.ts";
+import type { StoredRoot } from "../../../src/store/kv/salvage/stored-root.ts";
+import { openDirectoryRepair } from "../../../src/store/storage/node/open-file-storage.ts";
+import { entryOf, testIdentity } from "../../../src/store/storage/testing/log-session.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import type { WriteCommand } from "../../../src/wire/codec/write-command.ts";
+import { encodeWriteCommand } from "../../../src/wire/codec/write-command-encoder.ts";
+import { openStorage, withNode } from "./offline-node.ts";
+import { SAMPLE_KEYS } from "./sample-directories.ts";
+import { append } from "./stored-faults.ts";
+import { type Image, imageOf, withDirectory, write } from "./stored-files.ts";
 
 /** The keys of a checkpoint sample, in order. `kNN` has the value `value-NN.`. */
 export const CHECKPOINT_KEYS: readonly string[] = [

@@ -1,8 +1,8 @@
-import { withoutSeal } from "../../../backup/src/format/backup-file.js";
-import { loadBackup } from "../../../backup/src/format/load-backup.js";
-import { DataRepair } from "../../src/repair/data-repair.js";
-import type { RepairReport } from "../../src/repair/repair-report.js";
-import { tryStart } from "./offline-node.js";
+import { withoutSeal } from "../../../src/member/backup/format/backup-file.ts";
+import { loadBackup } from "../../../src/member/backup/format/load-backup.ts";
+import { DataRepair } from "../../../src/member/server/repair/data-repair.ts";
+import type { RepairReport } from "../../../src/member/server/repair/repair-report.ts";
+import { tryStart } from "./offline-node.ts";
 
 export async function examine(dataDir: string): Promise<RepairReport> {
   await using repair = await DataRepair.open(dataDir);

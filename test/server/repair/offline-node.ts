@@ -1,25 +1,22 @@
 import { crc32 } from "node:zlib";
-import {
-  type NodeIdentity,
-  RAFT_DEFAULTS,
-  type SnapshotStore,
-  type StateMachine,
-  silentLogger,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import {
-  DRIVER_DEFAULTS,
-  type Driver,
-  EmbeddedClient,
-  KvNode,
-  kvStamps,
-  NullTransport,
-  PeerAdmission,
-  type StampSource,
-  startMember,
-} from "@d-engine/node";
-import { nodeClock, openFileStorage } from "@d-engine/storage";
-import { testIdentity } from "@d-engine/storage/testing";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { EmbeddedClient } from "../../../src/member/node/clients/embedded-client.ts";
+import type { StampSource } from "../../../src/member/node/driver/cluster-time.ts";
+import type { Driver } from "../../../src/member/node/driver/driver.ts";
+import { NullTransport } from "../../../src/member/node/driver/null-transport.ts";
+import { DRIVER_DEFAULTS } from "../../../src/member/node/driver/options.ts";
+import { KvNode } from "../../../src/member/node/kv-node/kv-node.ts";
+import { kvStamps } from "../../../src/member/node/kv-node/kv-stamps.ts";
+import { PeerAdmission } from "../../../src/member/node/members/peer-admission.ts";
+import { startMember } from "../../../src/member/node/members/start-member.ts";
+import { RAFT_DEFAULTS } from "../../../src/raft/options.ts";
+import type { SnapshotStore } from "../../../src/raft/ports/snapshot-store.ts";
+import type { StateMachine } from "../../../src/raft/ports/state-machine.ts";
+import type { NodeIdentity } from "../../../src/raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
+import { nodeClock } from "../../../src/store/storage/node/node-clock.ts";
+import { openFileStorage } from "../../../src/store/storage/node/open-file-storage.ts";
+import { testIdentity } from "../../../src/store/storage/testing/log-session.ts";
 
 /** Small segments and no sealing before close, so that every run writes the same batches. */
 export const tuning = { segmentBytes: 8192, sealAfterMs: 60_000 };

@@ -1,5 +1,5 @@
-import { type OfflineNode, withNode } from "./offline-node.js";
-import { type Image, imageOf, withDirectory } from "./stored-files.js";
+import { type OfflineNode, withNode } from "./offline-node.ts";
+import { type Image, imageOf, withDirectory } from "./stored-files.ts";
 
 /** Single-node data directories. Each put is its own batch, and `kN` has the value `value-N.`. */
 export interface Samples {

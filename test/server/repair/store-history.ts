@@ -1,10 +1,11 @@
 import { crc32 } from "node:zlib";
-import { seededRandom, testIdentity } from "@d-engine/storage/testing";
 import { expect } from "vitest";
-import type { RepairReport } from "../../src/repair/repair-report.js";
-import { examine, repairAndStart } from "./follow-remedy.js";
-import { type OfflineNode, openStorage, withNode } from "./offline-node.js";
-import { type Image, imageOf, withDirectory } from "./stored-files.js";
+import type { RepairReport } from "../../../src/member/server/repair/repair-report.ts";
+import { testIdentity } from "../../../src/store/storage/testing/log-session.ts";
+import { seededRandom } from "../../../src/store/storage/testing/seeded-random.ts";
+import { examine, repairAndStart } from "./follow-remedy.ts";
+import { type OfflineNode, openStorage, withNode } from "./offline-node.ts";
+import { type Image, imageOf, withDirectory } from "./stored-files.ts";
 
 export type Values = ReadonlyMap<string, string>;
 

@@ -1,29 +1,23 @@
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import {
-  encodeConfigurationRecord,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  SnapshotDecoder,
-} from "@d-engine/codec";
-import {
-  type LogId,
-  type LogIndex,
-  type MembershipConfiguration,
-  nodeId,
-  type Payload,
-  type SnapshotRecord,
-} from "@d-engine/core";
+import { type LogId, type LogIndex, nodeId } from "../../../src/base/ids.ts";
+import type { Remedy } from "../../../src/member/server/repair/repair-report.ts";
+import type { Payload } from "../../../src/raft/entry.ts";
+import type { MembershipConfiguration } from "../../../src/raft/membership/configuration.ts";
+import type { SnapshotRecord } from "../../../src/raft/ports/state-machine.ts";
 import {
   entryOf,
   hardStateOf,
   LogSession,
   type SessionWrite,
   testIdentity,
-} from "@d-engine/storage/testing";
-import type { Remedy } from "../../src/repair/repair-report.js";
-import { openStorage } from "./offline-node.js";
-import { SAMPLE_KEYS } from "./sample-directories.js";
+} from "../../../src/store/storage/testing/log-session.ts";
+import { encodeConfigurationRecord } from "../../../src/wire/codec/configuration-record.ts";
+import { SnapshotDecoder } from "../../../src/wire/codec/snapshot-decoder.ts";
+import { encodeSnapshotMeta } from "../../../src/wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../src/wire/codec/snapshot-records.ts";
+import { openStorage } from "./offline-node.ts";
+import { SAMPLE_KEYS } from "./sample-directories.ts";
 import {
   type BatchPlace,
   batchesIn,
@@ -35,7 +29,7 @@ import {
   write,
   writeChecked,
   writeSnapshot,
-} from "./stored-files.js";
+} from "./stored-files.ts";
 
 /** A way to corrupt a directory without breaking any checksum. */
 export interface StoredFault {

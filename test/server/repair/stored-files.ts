@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { basename, dirname, join, relative } from "node:path";
 import { crc32 } from "node:zlib";
-import { batchOffsets } from "@d-engine/storage/testing";
+import { batchOffsets } from "../../../src/store/storage/testing/batch-offsets.ts";
 
 /** The files of a data directory by relative path, without its lock. */
 export type Image = ReadonlyMap<string, Buffer>;

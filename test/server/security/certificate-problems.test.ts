@@ -2,9 +2,12 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { NodeSecurity } from "../../src/security/node-security.js";
-import { SECURITY_DEFAULTS, type SecuritySettings } from "../../src/security/security-settings.js";
-import { Authority, hasOpenssl, type Issued } from "../certificates.js";
+import { NodeSecurity } from "../../../src/member/server/security/node-security.ts";
+import {
+  SECURITY_DEFAULTS,
+  type SecuritySettings,
+} from "../../../src/member/server/security/security-settings.ts";
+import { Authority, hasOpenssl, type Issued } from "../certificates.ts";
 
 describe.skipIf(!hasOpenssl)("a certificate that members would reject (needs openssl)", () => {
   let directory: string;

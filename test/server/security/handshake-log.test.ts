@@ -3,13 +3,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createSecureServer } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { silentLogger } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { NodeSecurity } from "../../src/security/node-security.js";
-import { joinTransport } from "../../src/security/outbound.js";
-import { resolveSettings } from "../../src/settings/options.js";
-import { Authority, hasOpenssl, type Issued } from "../certificates.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { NodeSecurity } from "../../../src/member/server/security/node-security.ts";
+import { joinTransport } from "../../../src/member/server/security/outbound.ts";
+import { resolveSettings } from "../../../src/member/server/settings/options.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { Authority, hasOpenssl, type Issued } from "../certificates.ts";
 
 describe.skipIf(!hasOpenssl)("the log of outgoing TLS handshakes (needs openssl)", () => {
   let directory: string;

@@ -3,18 +3,21 @@ import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect, type TLSSocket } from "node:tls";
-import { KvStateMachine } from "@d-engine/kv";
-import { parseHostPort } from "@d-engine/rpc";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { received } from "../../src/peers/testing/received-headers.js";
-import { NodeSecurity } from "../../src/security/node-security.js";
-import { PeerSecret } from "../../src/security/peer-secret.js";
-import { SECURITY_DEFAULTS, securityConflicts } from "../../src/security/security-settings.js";
-import { readTlsFiles } from "../../src/security/tls-files.js";
-import { resolveSettings } from "../../src/settings/options.js";
-import { startNode } from "../../src/start-node.js";
-import { Authority, hasOpenssl, type Issued } from "../certificates.js";
-import { startTestServer } from "../test-server.js";
+import { received } from "../../../src/member/server/peers/testing/received-headers.ts";
+import { NodeSecurity } from "../../../src/member/server/security/node-security.ts";
+import { PeerSecret } from "../../../src/member/server/security/peer-secret.ts";
+import {
+  SECURITY_DEFAULTS,
+  securityConflicts,
+} from "../../../src/member/server/security/security-settings.ts";
+import { readTlsFiles } from "../../../src/member/server/security/tls-files.ts";
+import { resolveSettings } from "../../../src/member/server/settings/options.ts";
+import { startNode } from "../../../src/member/server/start-node.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
+import { parseHostPort } from "../../../src/wire/rpc/endpoints.ts";
+import { Authority, hasOpenssl, type Issued } from "../certificates.ts";
+import { startTestServer } from "../test-server.ts";
 
 describe("PeerSecret", () => {
   const who = { nodeId: 2, instanceId: "ab".repeat(16) };

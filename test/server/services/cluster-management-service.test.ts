@@ -1,9 +1,9 @@
-import { nodeId } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import { cluster, common, fromBinary } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { RawClient } from "../raw-client.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+import { nodeId } from "../../../src/base/ids.ts";
+import { cluster, common, fromBinary } from "../../../src/wire/proto/index.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { RawClient } from "../raw-client.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const METADATA = "/d_engine.server.cluster.ClusterManagementService/GetClusterMetadata";
 const DISCOVER = "/d_engine.server.cluster.ClusterManagementService/DiscoverLeader";

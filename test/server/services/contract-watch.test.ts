@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
-import { client, fromBinary } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { startWatchedServer, type WatchedServer } from "../watched-server.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { client, fromBinary } from "../../../src/wire/proto/index.ts";
+import { startWatchedServer, type WatchedServer } from "../watched-server.ts";
 
 const WATCH = "/d_engine.client.RaftClientService/Watch";
 const ofK = "12 01 6b";

@@ -1,7 +1,7 @@
-import * as proto from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DISK_HANG_MS } from "../../../node/src/driver/condition/health.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+import { DISK_HANG_MS } from "../../../src/member/node/driver/condition/health.ts";
+import * as proto from "../../../src/wire/proto/index.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const CHECK = "/grpc.health.v1.Health/Check";
 const WATCH = "/grpc.health.v1.Health/Watch";

@@ -1,11 +1,7 @@
-import {
-  EngineError,
-  type LogIndex,
-  type NodeId,
-  nodeId,
-  type SnapshotLabel,
-  type Term,
-} from "@d-engine/core";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { EngineError } from "../../../src/base/errors.ts";
+import { type LogIndex, type NodeId, nodeId, type Term } from "../../../src/base/ids.ts";
+import type { SnapshotLabel } from "../../../src/raft/message.ts";
 import {
   cluster,
   common,
@@ -13,9 +9,8 @@ import {
   fromBinary,
   type MessageInitShape,
   toBinary,
-} from "@d-engine/proto";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { startTestServer, type TestServer } from "../test-server.js";
+} from "../../../src/wire/proto/index.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const SERVICE = "/d_engine.server.cluster.ClusterManagementService";
 const WireCode = cluster.ClusterConfUpdateResponse_ErrorCode;

@@ -1,7 +1,7 @@
-import { decodeKvQueryResult } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { startTestServer, type TestServer } from "../test-server.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { decodeKvQueryResult } from "../../../src/wire/codec/kv-query-result-decoder.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const QUERY = "/d_engine.kv.v1.KvService/Query";
 /** An encoded range query for the key `k` at revision 7. */

@@ -1,9 +1,10 @@
-import { EngineError, nodeId } from "@d-engine/core";
-import { client, fromBinary, error as wire } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { publishMembers } from "../map-node.js";
-import type { RawAnswer } from "../raw-client.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import { nodeId } from "../../../src/base/ids.ts";
+import { client, fromBinary, error as wire } from "../../../src/wire/proto/index.ts";
+import { publishMembers } from "../map-node.ts";
+import type { RawAnswer } from "../raw-client.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 // The bytes in this file are written out from the Rust d-engine's protocol definition, to match
 // what an independently generated client would send.

@@ -1,19 +1,19 @@
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { EngineError } from "../../../src/base/errors.ts";
+import { responseBytesMax } from "../../../src/member/node/streams/operations/outbox.ts";
+import { encodeKvQuery } from "../../../src/wire/codec/kv-query-encoder.ts";
+import { encodeKvQueryResult } from "../../../src/wire/codec/kv-query-result-encoder.ts";
+import { encodeCommandResult } from "../../../src/wire/codec/kv-result-encoder.ts";
+import { encodePut } from "../../../src/wire/codec/put-command.ts";
+import type { SessionOperation } from "../../../src/wire/codec/session-message.ts";
+import { encodeSessionRequest } from "../../../src/wire/codec/session-request-encoder.ts";
 import {
   type DecodedSessionResponse,
   decodeSessionResponse,
-  encodeCommandResult,
-  encodeKvQuery,
-  encodeKvQueryResult,
-  encodePut,
-  encodeSessionRequest,
-  type SessionOperation,
-  Slab,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { responseBytesMax } from "../../../node/src/streams/operations/outbox.js";
-import { RawStream } from "../raw-stream.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+} from "../../../src/wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { RawStream } from "../raw-stream.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const SESSION = "/d_engine.session.v1.SessionService/Session";
 const slab = new Slab();

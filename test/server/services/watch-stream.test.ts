@@ -1,8 +1,14 @@
-import { EngineError } from "@d-engine/core";
-import { create, fromBinary, kvService, type MessageInitShape, toBinary } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { RawStream } from "../raw-stream.js";
-import { startWatchedServer, type WatchedServer } from "../watched-server.js";
+import { EngineError } from "../../../src/base/errors.ts";
+import {
+  create,
+  fromBinary,
+  kvService,
+  type MessageInitShape,
+  toBinary,
+} from "../../../src/wire/proto/index.ts";
+import { RawStream } from "../raw-stream.ts";
+import { startWatchedServer, type WatchedServer } from "../watched-server.ts";
 
 const WATCH = "/d_engine.kv.v1.KvService/Watch";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { openStorage, withNode } from "../repair/offline-node.js";
-import { withDirectory } from "../repair/stored-files.js";
+import { openStorage, withNode } from "../repair/offline-node.ts";
+import { withDirectory } from "../repair/stored-files.ts";
 
 describe("opening a snapshot on a node with checkpoints", () => {
   it("never returns one that is older than the last saved one, even if that was removed", () =>

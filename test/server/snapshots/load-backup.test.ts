@@ -1,14 +1,15 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { testIdentity } from "@d-engine/storage/testing";
 import { describe, expect, it } from "vitest";
-import { loadStore, withScratchPages } from "../../../backup/src/format/load-backup.js";
-import { snapshotPieces } from "../../../backup/src/format/snapshot-pieces.js";
-import { putOf } from "../repair/checkpoint-samples.js";
-import { withDirectory } from "../repair/stored-files.js";
+import type { LogIndex } from "../../../src/base/ids.ts";
+import { loadStore, withScratchPages } from "../../../src/member/backup/format/load-backup.ts";
+import { snapshotPieces } from "../../../src/member/backup/format/snapshot-pieces.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
+import { testIdentity } from "../../../src/store/storage/testing/log-session.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../src/wire/codec/write-marks.ts";
+import { putOf } from "../repair/checkpoint-samples.ts";
+import { withDirectory } from "../repair/stored-files.ts";
 
 describe("scratch pages", () => {
   const leftover = new Map([["scratch/4278190080.pages", Buffer.from("from a killed process")]]);

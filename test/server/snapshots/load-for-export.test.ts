@@ -1,14 +1,18 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { appendStamp, encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine, type KvView, recordValue } from "@d-engine/kv";
-import { testIdentity } from "@d-engine/storage/testing";
 import { expect, it } from "vitest";
-import { withScratchPages } from "../../../backup/src/format/load-backup.js";
-import { loadForExport } from "../../../backup/src/format/load-for-export.js";
-import { snapshotPieces } from "../../../backup/src/format/snapshot-pieces.js";
-import { withDirectory } from "../repair/stored-files.js";
+import type { LogIndex } from "../../../src/base/ids.ts";
+import { withScratchPages } from "../../../src/member/backup/format/load-backup.ts";
+import { loadForExport } from "../../../src/member/backup/format/load-for-export.ts";
+import { snapshotPieces } from "../../../src/member/backup/format/snapshot-pieces.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
+import type { KvView } from "../../../src/store/kv/kv-view.ts";
+import { recordValue } from "../../../src/store/kv/records/record.ts";
+import { testIdentity } from "../../../src/store/storage/testing/log-session.ts";
+import type { KvCommand } from "../../../src/wire/codec/kv-command.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../src/wire/codec/write-marks.ts";
+import { withDirectory } from "../repair/stored-files.ts";
 
 const keys = 10_000;
 const keyBytes = 900;

@@ -4,32 +4,32 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import { sealedBackup } from "@d-engine/client/internal";
-import {
-  encodePut,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  Slab,
-  SnapshotDecoder,
-} from "@d-engine/codec";
-import { isEngineError, type LogIndex, nodeId, type Term } from "@d-engine/core";
-import { KvStateMachine, RESTORED_REVISION_GAP } from "@d-engine/kv";
-import { readSystemRecord } from "@d-engine/node";
-import { nodeFileStorage } from "@d-engine/storage";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { verifyBackup } from "../../../backup/src/format/backup-file.js";
-import { BackupKey } from "../../../backup/src/format/backup-key.js";
-import { encrypted } from "../../../backup/src/format/encryption.js";
-import { inspectSnapshot } from "../../../backup/src/format/inspect-snapshot.js";
+import { isEngineError } from "../../../src/base/errors.ts";
+import { type LogIndex, nodeId, type Term } from "../../../src/base/ids.ts";
+import { sealedBackup } from "../../../src/client/remote/admin/backup.ts";
+import { verifyBackup } from "../../../src/member/backup/format/backup-file.ts";
+import { BackupKey } from "../../../src/member/backup/format/backup-key.ts";
+import { encrypted } from "../../../src/member/backup/format/encryption.ts";
+import { inspectSnapshot } from "../../../src/member/backup/format/inspect-snapshot.ts";
+import { readSystemRecord } from "../../../src/member/node/members/system-records.ts";
 import {
   derivedIdentity,
   identityOf,
   restoreDirectory,
   restoreFile,
-} from "../../src/backups/restore-directory.js";
-import { thisHost } from "../../src/bootstrap/own-member.js";
-import { withNode } from "../repair/offline-node.js";
-import { smallDisk } from "../small-disk.js";
+} from "../../../src/member/server/backups/restore-directory.ts";
+import { thisHost } from "../../../src/member/server/bootstrap/own-member.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
+import { RESTORED_REVISION_GAP } from "../../../src/store/kv/snapshot/restore-backup.ts";
+import { nodeFileStorage } from "../../../src/store/storage/node/open-file-storage.ts";
+import { encodePut } from "../../../src/wire/codec/put-command.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { SnapshotDecoder } from "../../../src/wire/codec/snapshot-decoder.ts";
+import { encodeSnapshotMeta } from "../../../src/wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../src/wire/codec/snapshot-records.ts";
+import { withNode } from "../repair/offline-node.ts";
+import { smallDisk } from "../small-disk.ts";
 
 const initialCluster = { 1: "a:1", 2: "b:1", 3: "c:1" };
 let folder: string;

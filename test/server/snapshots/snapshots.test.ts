@@ -1,28 +1,26 @@
+import * as fc from "fast-check";
+import { describe, expect, it } from "vitest";
+import { isEngineError } from "../../../src/base/errors.ts";
+import { type LogIndex, nodeId, type Term } from "../../../src/base/ids.ts";
+import { inspectSnapshot } from "../../../src/member/backup/format/inspect-snapshot.ts";
+import { readSnapshot } from "../../../src/member/backup/format/read-snapshot.ts";
+import { restoreBackup } from "../../../src/member/backup/restore/restore-backup.ts";
+import { encodeSystemCommand } from "../../../src/member/node/driver/membership/system-command.ts";
+import { SystemStateMachine } from "../../../src/member/node/members/system-state-machine.ts";
+import type {
+  Member,
+  MembershipConfiguration,
+} from "../../../src/raft/membership/configuration.ts";
+import type { SnapshotRecord } from "../../../src/raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../../src/store/kv/kv-state-machine.ts";
 import {
   decodeConfigurationRecord,
   encodeConfigurationRecord,
-  encodePut,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  Slab,
-} from "@d-engine/codec";
-import {
-  isEngineError,
-  type LogIndex,
-  type Member,
-  type MembershipConfiguration,
-  nodeId,
-  type SnapshotRecord,
-  type Term,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import * as fc from "fast-check";
-import { describe, expect, it } from "vitest";
-import { inspectSnapshot } from "../../../backup/src/format/inspect-snapshot.js";
-import { readSnapshot } from "../../../backup/src/format/read-snapshot.js";
-import { restoreBackup } from "../../../backup/src/restore/restore-backup.js";
-import { encodeSystemCommand } from "../../../node/src/driver/membership/system-command.js";
-import { SystemStateMachine } from "../../../node/src/members/system-state-machine.js";
+} from "../../../src/wire/codec/configuration-record.ts";
+import { encodePut } from "../../../src/wire/codec/put-command.ts";
+import { Slab } from "../../../src/wire/codec/slab.ts";
+import { encodeSnapshotMeta } from "../../../src/wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../src/wire/codec/snapshot-records.ts";
 
 const members: readonly Member[] = [1, 2].map((id) => ({
   id: nodeId(id),

@@ -1,12 +1,13 @@
 import { gzipSync } from "node:zlib";
-import { silentLogger } from "@d-engine/core";
-import type { ServedCall, ServeHttp, ServeStream } from "@d-engine/node";
-import { KV, Watch } from "@d-engine/proto/etcd";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { nodePorts } from "../../src/wire/node-ports.js";
-import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
-import { callHeaders, FRAME, frame, grpcFrame, RawSocket } from "../raw-socket.js";
-import { startTestServer } from "../test-server.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import type { ServeHttp } from "../../../src/member/node/streams/http-call.ts";
+import type { ServedCall, ServeStream } from "../../../src/member/node/streams/served-call.ts";
+import { nodePorts } from "../../../src/member/server/wire/node-ports.ts";
+import { PORT_DEFAULTS } from "../../../src/member/server/wire/port-settings.ts";
+import { KV, Watch } from "../../../src/wire/proto/etcd.ts";
+import { callHeaders, FRAME, frame, grpcFrame, RawSocket } from "../raw-socket.ts";
+import { startTestServer } from "../test-server.ts";
 
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
 const putKV = Buffer.from("12080a060a016b120176", "hex");

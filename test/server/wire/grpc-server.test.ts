@@ -1,15 +1,15 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
-import type { EngineError } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import type { ServedCall, ServedStream } from "@d-engine/node";
-import { client, fromBinary, replication } from "@d-engine/proto";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { startGrpcServer } from "../../src/services/grpc-server.js";
-import { MapNode, sharedState } from "../map-node.js";
-import { RawClient } from "../raw-client.js";
-import { RawStream } from "../raw-stream.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+import type { EngineError } from "../../../src/base/errors.ts";
+import type { ServedCall, ServedStream } from "../../../src/member/node/streams/served-call.ts";
+import { startGrpcServer } from "../../../src/member/server/services/grpc-server.ts";
+import { client, fromBinary, replication } from "../../../src/wire/proto/index.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { MapNode, sharedState } from "../map-node.ts";
+import { RawClient } from "../raw-client.ts";
+import { RawStream } from "../raw-stream.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";

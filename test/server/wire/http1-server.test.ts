@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
-import { silentLogger } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
-import { nodeClock } from "@d-engine/storage";
 import { expect, it, onTestFinished } from "vitest";
-import { Http1Server } from "../../src/wire/http1/http1-server.js";
-import { nodePorts } from "../../src/wire/node-ports.js";
-import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
-import { RequestTurns } from "../../src/wire/request-turns.js";
-import { RawSocket } from "../raw-socket.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { Http1Server } from "../../../src/member/server/wire/http1/http1-server.ts";
+import { nodePorts } from "../../../src/member/server/wire/node-ports.ts";
+import { PORT_DEFAULTS } from "../../../src/member/server/wire/port-settings.ts";
+import { RequestTurns } from "../../../src/member/server/wire/request-turns.ts";
+import { nodeClock } from "../../../src/store/storage/node/node-clock.ts";
+import { freePort } from "../../../tools/harness/index.ts";
+import { RawSocket } from "../raw-socket.ts";
 
 /** Starts a server with this handler, and opens a connection to it. */
 async function connectTo(clock, handle) {

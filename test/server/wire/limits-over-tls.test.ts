@@ -5,12 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ServerCredentials } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
-import { silentLogger } from "../../../core/src/ports/logger.js";
-import { type NodePorts, nodePorts } from "../../src/wire/node-ports.js";
-import { PORT_DEFAULTS, type PortSettings } from "../../src/wire/port-settings.js";
-import { Authority, hasOpenssl, type Issued } from "../certificates.js";
-import { grpcFrame } from "../raw-socket.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { type NodePorts, nodePorts } from "../../../src/member/server/wire/node-ports.ts";
+import { PORT_DEFAULTS, type PortSettings } from "../../../src/member/server/wire/port-settings.ts";
+import { Authority, hasOpenssl, type Issued } from "../certificates.ts";
+import { grpcFrame } from "../raw-socket.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";
 const readK = Buffer.from("12016b", "hex");

@@ -2,13 +2,17 @@ import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { Metadata } from "@grpc/grpc-js";
 import { afterEach, describe, expect, it } from "vitest";
-import { silentLogger } from "../../../core/src/ports/logger.js";
-import type { GrpcLimits } from "../../src/wire/limits.js";
-import { type NodePorts, type NodePortsOptions, nodePorts } from "../../src/wire/node-ports.js";
-import { PORT_DEFAULTS } from "../../src/wire/port-settings.js";
-import { RawClient } from "../raw-client.js";
-import { callHeaders, FRAME, frame, grpcFrame, PREFACE, RawSocket } from "../raw-socket.js";
-import { startTestServer, type TestServer } from "../test-server.js";
+import { silentLogger } from "../../../src/base/ports/logger.ts";
+import type { GrpcLimits } from "../../../src/member/server/wire/limits.ts";
+import {
+  type NodePorts,
+  type NodePortsOptions,
+  nodePorts,
+} from "../../../src/member/server/wire/node-ports.ts";
+import { PORT_DEFAULTS } from "../../../src/member/server/wire/port-settings.ts";
+import { RawClient } from "../raw-client.ts";
+import { callHeaders, FRAME, frame, grpcFrame, PREFACE, RawSocket } from "../raw-socket.ts";
+import { startTestServer, type TestServer } from "../test-server.ts";
 
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";

@@ -1,10 +1,10 @@
 import { type AddressInfo, createServer } from "node:net";
-import { ServerConnection } from "@d-engine/rpc/http2";
-import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { newPortMetrics } from "../../src/wire/port-metrics.js";
-import { RequestTurns } from "../../src/wire/request-turns.js";
-import { callHeaders, FRAME, frame, RawSocket } from "../raw-socket.js";
+import { newPortMetrics } from "../../../src/member/server/wire/port-metrics.ts";
+import { RequestTurns } from "../../../src/member/server/wire/request-turns.ts";
+import { nodeClock } from "../../../src/store/storage/node/node-clock.ts";
+import { ServerConnection } from "../../../src/wire/rpc/server/server-connection.ts";
+import { callHeaders, FRAME, frame, RawSocket } from "../raw-socket.ts";
 
 const wholeRequest = 5;
 

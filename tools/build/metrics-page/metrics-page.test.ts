@@ -1,9 +1,9 @@
-import { JOB_METRICS } from "@d-engine/console/internal";
-import { HISTOGRAMS, METRICS } from "@d-engine/server/internal";
 import { expect, it } from "vitest";
-import { readText } from "../../checks/tidy/checkout.js";
-import { ADVICE } from "./advice.js";
-import { metricsPage } from "./metrics-page.js";
+import { JOB_METRICS } from "../../../src/console/metrics/job-metric-table.ts";
+import { HISTOGRAMS, METRICS } from "../../../src/member/server/observability/metric-table.ts";
+import { readText } from "../../checks/tidy/checkout.ts";
+import { ADVICE } from "./advice.ts";
+import { metricsPage } from "./metrics-page.ts";
 
 it("keeps docs/metrics.md in sync with the node's metrics (npm run metrics-page)", async () => {
   const page = metricsPage(readText("docs/metrics.md"));

@@ -1,6 +1,7 @@
-import { JOB_METRICS } from "@d-engine/console/internal";
-import { HISTOGRAMS, METRIC_PREFIX, METRICS } from "@d-engine/server/internal";
-import { ADVICE } from "./advice.js";
+import { JOB_METRICS } from "../../../src/console/metrics/job-metric-table.ts";
+import { HISTOGRAMS, METRICS } from "../../../src/member/server/observability/metric-table.ts";
+import { METRIC_PREFIX } from "../../../src/member/server/observability/node-registry.ts";
+import { ADVICE } from "./advice.ts";
 
 interface Row {
   readonly name: string;

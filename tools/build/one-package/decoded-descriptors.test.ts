@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { jsonOf } from "./decoded-descriptors.mjs";
 import { decodedFile } from "./decoded-file.mjs";
 
-const generated = join(import.meta.dirname, "../../../packages/proto/src/gen");
+const generated = join(import.meta.dirname, "../../../src/wire/proto/gen");
 
 /** Describes everything but the raw descriptors. Each object appears once, and then as a number. */
 function described(file: DescFile | undefined): string {

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { isWine } from "../../checks/platforms/skips.js";
+import { isWine } from "../../checks/platforms/skips.ts";
 
 const lib = join(import.meta.dirname, "..", "..", "..", "lib");
 

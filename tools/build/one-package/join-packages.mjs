@@ -115,7 +115,10 @@ const withEtcd = {
   /** @param {string} code */
   transform: (code) =>
     code.includes("etcdPackage")
-      ? code.replace(/import\(\s*(?:\/\*.*?\*\/\s*)?etcdPackage\s*\)/, 'import("@d-engine/etcd")')
+      ? code.replace(
+          /import\(\s*(?:\/\*.*?\*\/\s*)?etcdPackage\s*\)/,
+          'import("../../../src/etcd/index.ts")',
+        )
       : undefined,
 };
 

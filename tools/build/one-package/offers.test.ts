@@ -10,7 +10,7 @@ const [all, main, adapters] = [root, join(ours, "d-engine"), join(ours, "adapter
 );
 
 describe("the d-engine package", () => {
-  it("re-exports every adapter from a one-line file in packages/d-engine/src/adapters", () => {
+  it("re-exports every adapter from a one-line file in src/host/adapters", () => {
     const folder = join(main!.name, "src", "adapters");
     const offered = readdirSync(join(ours, folder)).map((name) => basename(name, ".ts"));
     const existing = readdirSync(join(ours, "adapters", "src"), { withFileTypes: true });

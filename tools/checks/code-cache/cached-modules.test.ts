@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { setup } from "./global-setup.js";
+import { setup } from "./global-setup.ts";
 
 /** Loads the client with each module changed by `edit`, and makes an error. */
 function load(edit: string, isCached = true) {

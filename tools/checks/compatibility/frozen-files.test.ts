@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { changedFiles, readFrozen } from "./frozen-files.js";
+import { changedFiles, readFrozen } from "./frozen-files.ts";
 
 it("stores an unchanged file once, and returns the files of each release as they were", () => {
   const parent = mkdtempSync(join(tmpdir(), "frozen-"));

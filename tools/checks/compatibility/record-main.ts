@@ -1,13 +1,13 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { buildOf, commitOf } from "../../faults/chaos/versions/old-build.js";
-import { changedFiles, type Files } from "./frozen-files.js";
-import { freezePrograms } from "./programs/freeze-programs.js";
+import { buildOf, commitOf } from "../../faults/chaos/versions/old-build.ts";
+import { changedFiles, type Files } from "./frozen-files.ts";
+import { freezePrograms } from "./programs/freeze-programs.ts";
 import type { ReleaseEntry } from "./releases.mjs";
-import { freezeLists } from "./surface/freeze-lists.js";
-import { loadProduct } from "./surface/product.js";
-import { freezeTypes } from "./types/freeze/freeze-types.js";
+import { freezeLists } from "./surface/freeze-lists.ts";
+import { loadProduct } from "./surface/product.ts";
+import { freezeTypes } from "./types/freeze/freeze-types.ts";
 
 /**
  * Builds the release and writes each of its records that does not exist yet. An existing record is

@@ -2,16 +2,16 @@ import { spawn, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EmbeddedEngine } from "d-engine";
 import { StatefulSet } from "kubernetes-models/apps/v1";
 import { PodDisruptionBudget } from "kubernetes-models/policy/v1";
 import { Service } from "kubernetes-models/v1";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { EXIT } from "../../../packages/d-engine/src/cli/exit-codes.js";
-import { readText } from "../tidy/checkout.js";
-import { memberOn } from "./member-on.js";
-import { settingsOf } from "./settings-of.js";
+import { EXIT } from "../../../src/cli/exit-codes.ts";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { readText } from "../tidy/checkout.ts";
+import { memberOn } from "./member-on.ts";
+import { settingsOf } from "./settings-of.ts";
 
 const kinds = { Service, StatefulSet, PodDisruptionBudget };
 const version = (JSON.parse(readText("packages/d-engine/package.json")) as { version: string })

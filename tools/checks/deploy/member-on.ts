@@ -1,8 +1,8 @@
-import { loadConfig } from "d-engine";
 import { onTestFinished, vi } from "vitest";
-import { resolvePort } from "../../../packages/d-engine/src/node-port.js";
-import { thisHost } from "../../../packages/server/src/bootstrap/own-member.js";
-import { resolveSettings } from "../../../packages/server/src/settings/options.js";
+import { resolvePort } from "../../../src/host/node-port.ts";
+import { loadConfig } from "../../../src/index.ts";
+import { thisHost } from "../../../src/member/server/bootstrap/own-member.ts";
+import { resolveSettings } from "../../../src/member/server/settings/options.ts";
 
 /** Returns the id, advertised address and number of join endpoints of a node on this host name. */
 export function memberOn(host: string, environment: Readonly<Record<string, string>>) {

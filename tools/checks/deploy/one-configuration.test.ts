@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
-import { readText } from "../tidy/checkout.js";
-import { memberOn } from "./member-on.js";
-import { settingsOf } from "./settings-of.js";
+import { readText } from "../tidy/checkout.ts";
+import { memberOn } from "./member-on.ts";
+import { settingsOf } from "./settings-of.ts";
 
 type Environment = Readonly<Record<string, string>>;
 

@@ -1,5 +1,5 @@
-import { runCli } from "../../../packages/d-engine/src/cli/run-cli.js";
-import { capture } from "../../../packages/d-engine/test/captured-io.js";
+import { runCli } from "../../../src/cli/run-cli.ts";
+import { capture } from "../../../test/host/captured-io.ts";
 
 /** How a manifest starts a node. */
 export interface NodeStart {

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { findValkey, startValkey, type ValkeyServer } from "../../../bench/peers/valkey-server.js";
-import { seed as runSeed } from "../seed.js";
-import { repeats } from "../thorough.js";
-import { compareSeed } from "./bullmq/comparison.js";
-import { reportSkipped } from "./foreign-client.js";
+import { findValkey, startValkey, type ValkeyServer } from "../../../bench/peers/valkey-server.ts";
+import { seed as runSeed } from "../seed.ts";
+import { repeats } from "../thorough.ts";
+import { compareSeed } from "./bullmq/comparison.ts";
+import { reportSkipped } from "./foreign-client.ts";
 
 const stepsPerSeed = 80;
 

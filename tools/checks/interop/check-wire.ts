@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { EmbeddedEngine } from "d-engine";
 import { expect } from "vitest";
-import type { Authority } from "../../../packages/server/test/certificates.js";
-import { runClientAsync } from "./foreign-client.js";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import type { Authority } from "../../../test/server/certificates.ts";
+import { runClientAsync } from "./foreign-client.ts";
 
 /** Short, because the test clients treat a watch's first message as its confirmation. */
 const watchProgressMs = 10;

@@ -3,11 +3,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { grpcFrame } from "../../../packages/server/test/raw-socket.js";
-import { isOnPath, reportSkipped } from "./foreign-client.js";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { Authority, hasOpenssl } from "../../../test/server/certificates.ts";
+import { grpcFrame } from "../../../test/server/raw-socket.ts";
+import { isOnPath, reportSkipped } from "./foreign-client.ts";
 
 const isThere = isOnPath("curl") && /\bHTTP2\b/.test(execFileSync("curl", ["-V"]).toString());
 if (!isThere) reportSkipped("curl", "no curl with HTTP/2");

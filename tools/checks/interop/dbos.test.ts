@@ -1,17 +1,17 @@
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { SharedEngine } from "d-engine";
-import { type Job, queue } from "d-engine/jobs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   hasPostgres,
   type PostgresServer,
   startPostgres,
-} from "../../../bench/peers/postgres-server.js";
-import { findDbos, onDbos } from "./dbos/on-dbos.js";
-import { Effects, type Flow, type Run, WORKFLOWS, type Workflow } from "./dbos/workflows.js";
-import { reportSkipped } from "./foreign-client.js";
+} from "../../../bench/peers/postgres-server.ts";
+import { SharedEngine } from "../../../src/index.ts";
+import { type Job, queue } from "../../../src/jobs/index.ts";
+import { findDbos, onDbos } from "./dbos/on-dbos.ts";
+import { Effects, type Flow, type Run, WORKFLOWS, type Workflow } from "./dbos/workflows.ts";
+import { reportSkipped } from "./foreign-client.ts";
 
 const dbos = hasPostgres() ? findDbos() : undefined;
 if (dbos === undefined)

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { reportSkipped, runClient } from "./foreign-client.js";
-import { ThreeNodes } from "./three-nodes.js";
+import { reportSkipped, runClient } from "./foreign-client.ts";
+import { ThreeNodes } from "./three-nodes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const sources = join(import.meta.dirname, "etcd");

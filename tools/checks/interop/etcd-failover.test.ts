@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { nodeChannel } from "@d-engine/client/internal";
-import { KV, Watch } from "@d-engine/proto/etcd";
 import { expect, it } from "vitest";
-import { EtcdChannel } from "../../../packages/etcd/test/etcd-channel.js";
-import { ThreeNodes } from "./three-nodes.js";
+import { nodeChannel } from "../../../src/client/connections/default-ports.ts";
+import { KV, Watch } from "../../../src/wire/proto/etcd.ts";
+import { EtcdChannel } from "../../../test/etcd/etcd-channel.ts";
+import { ThreeNodes } from "./three-nodes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

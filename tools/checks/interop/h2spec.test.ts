@@ -2,11 +2,11 @@ import { execFile, spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
-import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { reportSkipped, runTool } from "./foreign-client.js";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { Authority, hasOpenssl } from "../../../test/server/certificates.ts";
+import { freePort } from "../../harness/index.ts";
+import { reportSkipped, runTool } from "./foreign-client.ts";
 
 const module = join(import.meta.dirname, "h2spec");
 const hasGo = spawnSync("go", ["mod", "download"], { cwd: module, timeout: 120_000 }).status === 0;

@@ -1,8 +1,8 @@
 /** A process of `ioredis-takeover.test.ts`. All its commands go through one object. */
 
-import { serveCalls } from "@d-engine/harness/serve-calls";
 import { SharedEngine } from "d-engine";
 import { redisClass } from "d-engine/adapters/ioredis";
+import { serveCalls } from "../../harness/serve-calls.ts";
 
 const Redis = redisClass(SharedEngine.start(String(process.argv[2])).then((one) => one.client()));
 const redis = new Redis();

@@ -1,10 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CalledProcess, machineMs, Prng } from "@d-engine/harness";
-import { checkHistory, type HistoryOperation } from "@d-engine/simulator";
 import { expect, it, onTestFinished } from "vitest";
-import { repeats } from "../thorough.js";
+import type { HistoryOperation } from "../../../src/simulator/checkers/history.ts";
+import { checkHistory } from "../../../src/simulator/checkers/linearizability.ts";
+import { CalledProcess, machineMs, Prng } from "../../harness/index.ts";
+import { repeats } from "../thorough.ts";
 import type { RedisCalls } from "./ioredis-main.mjs";
 
 type Process = CalledProcess<RedisCalls>;

@@ -1,15 +1,15 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EmbeddedEngine } from "d-engine";
-import { redisClass } from "d-engine/adapters/ioredis";
 import { Redis, type RedisOptions } from "ioredis";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { findValkey, startValkey, type ValkeyServer } from "../../../bench/peers/valkey-server.js";
-import { repeats } from "../thorough.js";
-import { reportSkipped } from "./foreign-client.js";
-import { compareReplies } from "./ioredis/compare-replies.js";
-import { SCENARIOS } from "./ioredis/scenarios.js";
+import { findValkey, startValkey, type ValkeyServer } from "../../../bench/peers/valkey-server.ts";
+import { redisClass } from "../../../src/adapters/ioredis/index.ts";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { repeats } from "../thorough.ts";
+import { reportSkipped } from "./foreign-client.ts";
+import { compareReplies } from "./ioredis/compare-replies.ts";
+import { SCENARIOS } from "./ioredis/scenarios.ts";
 
 const hasRedis = findValkey() !== undefined;
 if (!hasRedis) reportSkipped("ioredis", "no valkey-server or redis-server (Debian: redis-server)");

@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nodeChannel } from "@d-engine/client/internal";
-import { KV } from "@d-engine/proto/etcd";
 import { beforeAll, expect, it } from "vitest";
-import { EtcdChannel } from "../../../packages/etcd/test/etcd-channel.js";
-import { isOnPath, reportSkipped, runTool } from "./foreign-client.js";
-import { type Answer, ApiServer } from "./kubernetes/api-server.js";
-import { ThreeNodes } from "./three-nodes.js";
+import { nodeChannel } from "../../../src/client/connections/default-ports.ts";
+import { KV } from "../../../src/wire/proto/etcd.ts";
+import { EtcdChannel } from "../../../test/etcd/etcd-channel.ts";
+import { isOnPath, reportSkipped, runTool } from "./foreign-client.ts";
+import { type Answer, ApiServer } from "./kubernetes/api-server.ts";
+import { ThreeNodes } from "./three-nodes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const program = join(root, ".tmp/interop-kubernetes/apiserver");

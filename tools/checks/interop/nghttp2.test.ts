@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { client, create, toBinary } from "@d-engine/proto";
-import { EmbeddedEngine } from "d-engine";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { grpcFrame } from "../../../packages/server/test/raw-socket.js";
-import { isOnPath, reportSkipped } from "./foreign-client.js";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { client, create, toBinary } from "../../../src/wire/proto/index.ts";
+import { Authority, hasOpenssl } from "../../../test/server/certificates.ts";
+import { grpcFrame } from "../../../test/server/raw-socket.ts";
+import { isOnPath, reportSkipped } from "./foreign-client.ts";
 
 const isThere = isOnPath("nghttp") && isOnPath("h2load");
 if (!isThere) reportSkipped("nghttp2", "no nghttp (Debian: nghttp2-client)");

@@ -1,8 +1,9 @@
 // Runs the relay of examples/postgres-outbox, and kills itself at the given point of its first batch.
-import { SharedEngine } from "d-engine";
-import { queue } from "d-engine/jobs";
+
 import pg from "pg";
 import { relay } from "../../../examples/postgres-outbox/relay.ts";
+import { SharedEngine } from "../../../src/index.ts";
+import { queue } from "../../../src/jobs/index.ts";
 
 const [url = "", dataDir = "", fatalPoint] = process.argv.slice(2);
 

@@ -2,19 +2,19 @@ import { getEventListeners } from "node:events";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Program, ROOT } from "@d-engine/harness";
-import { EmbeddedEngine, SharedEngine } from "d-engine";
-import { type Queue, queue } from "d-engine/jobs";
 import pg from "pg";
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   hasPostgres,
   type PostgresServer,
   startPostgres,
-} from "../../../bench/peers/postgres-server.js";
-import { relay } from "../../../examples/postgres-outbox/relay.js";
-import { temporaryDirectory } from "../../../packages/d-engine/test/engine-in.js";
-import { reportSkipped } from "./foreign-client.js";
+} from "../../../bench/peers/postgres-server.ts";
+import { relay } from "../../../examples/postgres-outbox/relay.ts";
+import { EmbeddedEngine, SharedEngine } from "../../../src/index.ts";
+import { type Queue, queue } from "../../../src/jobs/index.ts";
+import { temporaryDirectory } from "../../../test/host/engine-in.ts";
+import { Program, ROOT } from "../../harness/index.ts";
+import { reportSkipped } from "./foreign-client.ts";
 
 const pathOf = (name: string) => join(ROOT, "examples/postgres-outbox", name);
 const textOf = (name: string) => readFileSync(pathOf(name), "utf8");

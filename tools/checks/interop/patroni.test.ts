@@ -10,10 +10,10 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { expect, it } from "vitest";
-import { isOnPath, reportSkipped } from "./foreign-client.js";
-import { ThreeNodes } from "./three-nodes.js";
+import { freePort } from "../../harness/index.ts";
+import { isOnPath, reportSkipped } from "./foreign-client.ts";
+import { ThreeNodes } from "./three-nodes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const programs = ["17", "16", "15", "14"]

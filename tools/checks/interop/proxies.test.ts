@@ -2,21 +2,23 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connectOver, NodeConnections, resolveConnectOptions } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { grpcPorts, nodeChannel } from "../../../packages/client/src/connections/default-ports.js";
-import { withinCluster } from "../../../packages/client/src/connections/known-cluster.js";
-import { withRelays } from "../../../packages/client/src/connections/relaying-channel.js";
+import { isEngineError } from "../../../src/base/errors.ts";
+import { resolveConnectOptions } from "../../../src/client/connections/connect-options.ts";
+import { grpcPorts, nodeChannel } from "../../../src/client/connections/default-ports.ts";
+import { withinCluster } from "../../../src/client/connections/known-cluster.ts";
+import { NodeConnections } from "../../../src/client/connections/node-connections.ts";
+import { withRelays } from "../../../src/client/connections/relaying-channel.ts";
 import {
   type ConnectOptions,
   connectLazily,
   type RemoteClient,
-} from "../../../packages/client/src/index.js";
-import { reportSkipped } from "./foreign-client.js";
-import { PROXY_PATH, type ProxyProgram, ReverseProxy } from "./reverse-proxy.js";
-import { ThreeNodes } from "./three-nodes.js";
+} from "../../../src/client/index.ts";
+import { connectOver } from "../../../src/client/remote/connect.ts";
+import { freePort } from "../../harness/index.ts";
+import { reportSkipped } from "./foreign-client.ts";
+import { PROXY_PATH, type ProxyProgram, ReverseProxy } from "./reverse-proxy.ts";
+import { ThreeNodes } from "./three-nodes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const patient = {

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { checkWire } from "./check-wire.js";
-import { isOnPath, reportSkipped, runClient, runTool } from "./foreign-client.js";
-import { ThreeNodes } from "./three-nodes.js";
+import { Authority, hasOpenssl } from "../../../test/server/certificates.ts";
+import { checkWire } from "./check-wire.ts";
+import { isOnPath, reportSkipped, runClient, runTool } from "./foreign-client.ts";
+import { ThreeNodes } from "./three-nodes.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const protoRoot = join(root, "packages/proto/proto");

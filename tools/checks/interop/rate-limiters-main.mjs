@@ -1,10 +1,10 @@
 /** A process of `rate-limiters.test.ts`. Its limiters allow 50 hits in an hour. */
 
-import { serveCalls } from "@d-engine/harness/serve-calls";
 import { SharedEngine } from "d-engine";
 import { throttlerStorage } from "d-engine/adapters/nestjs-throttler";
 import { rateLimiter } from "d-engine/adapters/rate-limiter-flexible";
 import { RateLimiterRes } from "rate-limiter-flexible";
+import { serveCalls } from "../../harness/serve-calls.ts";
 
 const client = SharedEngine.start(String(process.argv[2])).then((engine) => engine.client());
 const storage = throttlerStorage(client);

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CalledProcess } from "@d-engine/harness";
 import { ThrottlerStorageService } from "@nestjs/throttler";
-import { EmbeddedEngine } from "d-engine";
-import { throttlerStorage } from "d-engine/adapters/nestjs-throttler";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { fakeDate, minuteMs } from "../../../packages/adapters/test/differential.js";
+import { throttlerStorage } from "../../../src/adapters/nestjs-throttler/index.ts";
+import { EmbeddedEngine } from "../../../src/index.ts";
+import { fakeDate, minuteMs } from "../../../test/adapters/differential.ts";
+import { CalledProcess } from "../../harness/index.ts";
 import type { Limiters } from "./rate-limiters-main.mjs";
 
 describe("throttlerStorage", () => {

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { delimiter, join } from "node:path";
-import { freePort, Program } from "@d-engine/harness";
+import { freePort, Program } from "../../harness/index.ts";
 
 export type ProxyProgram = "nginx" | "haproxy";
 

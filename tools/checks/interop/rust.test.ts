@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { Authority, hasOpenssl } from "../../../packages/server/test/certificates.js";
-import { checkWire } from "./check-wire.js";
-import { isOnPath, reportSkipped, runTool } from "./foreign-client.js";
+import { Authority, hasOpenssl } from "../../../test/server/certificates.ts";
+import { checkWire } from "./check-wire.ts";
+import { isOnPath, reportSkipped, runTool } from "./foreign-client.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const target = join(root, ".tmp/interop-rust");

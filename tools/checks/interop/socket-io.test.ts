@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts, Program } from "@d-engine/harness";
 import type { Page } from "playwright-core";
 import { expect, it, onTestFinished } from "vitest";
-import { hasChromium, openBrowser } from "../../../packages/d-engine/test/chromium.js";
-import { reportSkipped } from "./foreign-client.js";
+import { hasChromium, openBrowser } from "../../../test/host/chromium.ts";
+import { freePorts, Program } from "../../harness/index.ts";
+import { reportSkipped } from "./foreign-client.ts";
 
 if (!hasChromium) reportSkipped("Socket.IO in a browser", "no chromium (Debian: chromium)");
 

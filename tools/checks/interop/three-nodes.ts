@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { cliOf, freeAddresses, NodeProcess } from "@d-engine/harness";
+import { connect } from "../../../src/client/index.ts";
+import { cliOf, freeAddresses, NodeProcess } from "../../harness/index.ts";
 
 const readyTimeoutMs = 60_000;
 const stopTimeoutMs = 15_000;

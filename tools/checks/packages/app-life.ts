@@ -4,9 +4,9 @@ import { request } from "node:http";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { expect } from "vitest";
-import { openBrowser } from "../../../packages/d-engine/test/chromium.js";
-import { readText } from "../tidy/checkout.js";
-import type { ExampleApp, ExampleServer } from "./example-app.js";
+import { openBrowser } from "../../../test/host/chromium.ts";
+import { readText } from "../tidy/checkout.ts";
+import type { ExampleApp, ExampleServer } from "./example-app.ts";
 
 interface Framework {
   /** The module that starts the engine and the workers. */

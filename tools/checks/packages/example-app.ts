@@ -3,12 +3,12 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { expect, onTestFailed, onTestFinished } from "vitest";
-import { packRoot } from "./pack-packages.js";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
-import { userTool } from "./user-tools.js";
+import { freePort } from "../../harness/index.ts";
+import { packRoot } from "./pack-packages.ts";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
+import { userTool } from "./user-tools.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const patiently = { timeout: 120_000 };

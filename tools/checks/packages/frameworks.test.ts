@@ -5,7 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { ExampleApp, type ExampleServer } from "./example-app.js";
+import { ExampleApp, type ExampleServer } from "./example-app.ts";
 
 /** Notes its events in a file, because frameworks hide the output of their workers. */
 const shop = `import { once } from "node:events";

@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { afterAll, beforeAll } from "vitest";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
-import { counting } from "./user-programs.js";
+import { ROOT } from "../../harness/index.ts";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
+import { counting } from "./user-programs.ts";
 
 export const timeoutMs = 600_000; // the machine may be busy
 

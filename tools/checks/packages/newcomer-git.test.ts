@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { followReadme } from "./newcomer.js";
+import { followReadme } from "./newcomer.ts";
 
 // npm installs all development dependencies and builds everything, so this is one of the slow builds.
 it(

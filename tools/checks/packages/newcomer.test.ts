@@ -1,5 +1,5 @@
 import { it } from "vitest";
-import { followReadme } from "./newcomer.js";
+import { followReadme } from "./newcomer.ts";
 
 it.for([
   { shell: "bash", manager: "npm", source: "file" },

@@ -6,12 +6,12 @@ import { delimiter, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { expect, onTestFinished, type TestContext } from "vitest";
-import { blocksOf } from "../readme/blocks.js";
-import { openingPrograms } from "../readme/pages.js";
-import { readText } from "../tidy/checkout.js";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
-import { userTool } from "./user-tools.js";
+import { blocksOf } from "../readme/blocks.ts";
+import { openingPrograms } from "../readme/pages.ts";
+import { readText } from "../tidy/checkout.ts";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
+import { userTool } from "./user-tools.ts";
 
 /* Simulates a new user who pastes the README's code blocks into a terminal, in order. */
 

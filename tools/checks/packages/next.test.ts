@@ -1,9 +1,9 @@
 import { mkdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { hasChromium } from "../../../packages/d-engine/test/chromium.js";
-import { guideLine, liveThrough } from "./app-life.js";
-import { ExampleApp } from "./example-app.js";
+import { hasChromium } from "../../../test/host/chromium.ts";
+import { guideLine, liveThrough } from "./app-life.ts";
+import { ExampleApp } from "./example-app.ts";
 
 it("examples/next works with pnpm, from development to its second deploy", async ({ skip }) => {
   skip(!hasChromium, "needs Chromium");

@@ -1,10 +1,10 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePort, ROOT as root } from "@d-engine/harness";
 import { build } from "rolldown";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { runTool } from "./run-tool.js";
+import { freePort, ROOT as root } from "../../harness/index.ts";
+import { runTool } from "./run-tool.ts";
 
 const timeoutMs = 600_000; // the machine may be busy
 

@@ -7,15 +7,15 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { ROOT as root } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { blocksOf } from "../readme/blocks.js";
-import { readText } from "../tidy/checkout.js";
-import { findDeadLinks } from "../tidy/links.js";
-import { installArchive, run, timeoutMs } from "./installed-archive.js";
+import { ROOT as root } from "../../harness/index.ts";
+import { blocksOf } from "../readme/blocks.ts";
+import { readText } from "../tidy/checkout.ts";
+import { findDeadLinks } from "../tidy/links.ts";
+import { installArchive, run, timeoutMs } from "./installed-archive.ts";
 import { nodeBinary } from "./node-binary.mjs";
-import { counting, delayTests, lockTest, requiring } from "./user-programs.js";
-import { userTool } from "./user-tools.js";
+import { counting, delayTests, lockTest, requiring } from "./user-programs.ts";
+import { userTool } from "./user-tools.ts";
 
 /** The README's limits for the code, and for the manual and examples. See also `footprint.test.ts`. */
 const megabytesMax = { code: 8, rest: 2 };

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { runTool } from "./run-tool.js";
+import { runTool } from "./run-tool.ts";
 
 /** The package.json fields that the test registry serves and the checks read. */
 export interface PackageManifest {

@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import { createServer, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { PackedPackage } from "./pack-packages.js";
+import type { PackedPackage } from "./pack-packages.ts";
 
 /**
  * An npm registry that serves only our packages. With `@d-engine:registry` pointing here, npm

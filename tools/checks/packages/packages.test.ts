@@ -1,15 +1,15 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort, NodeProcess } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { type Block, blocksOf } from "../readme/blocks.js";
-import { readText } from "../tidy/checkout.js";
+import { freePort, NodeProcess } from "../../harness/index.ts";
+import { type Block, blocksOf } from "../readme/blocks.ts";
+import { readText } from "../tidy/checkout.ts";
 import { NODE_MAJORS, nodeBinary } from "./node-binary.mjs";
-import { type PackedPackage, packPackages, publicManifests } from "./pack-packages.js";
-import { PackageRegistry } from "./package-registry.js";
-import { runTool } from "./run-tool.js";
-import { UserProject } from "./user-project.js";
+import { type PackedPackage, packPackages, publicManifests } from "./pack-packages.ts";
+import { PackageRegistry } from "./package-registry.ts";
+import { runTool } from "./run-tool.ts";
+import { UserProject } from "./user-project.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const timeoutMs = 600_000; // the machine may be busy

@@ -2,12 +2,12 @@ import { type ChildProcess, fork } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { ended } from "../../../packages/d-engine/test/shared-processes.js";
-import { packRoot } from "./pack-packages.js";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
+import { ended } from "../../../test/host/shared-processes.ts";
+import { ROOT } from "../../harness/index.ts";
+import { packRoot } from "./pack-packages.ts";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
 
 const env = userEnvironment();
 

@@ -1,7 +1,7 @@
 import { it } from "vitest";
-import { hasChromium } from "../../../packages/d-engine/test/chromium.js";
-import { liveThrough } from "./app-life.js";
-import { ExampleApp } from "./example-app.js";
+import { hasChromium } from "../../../test/host/chromium.ts";
+import { liveThrough } from "./app-life.ts";
+import { ExampleApp } from "./example-app.ts";
 
 it("examples/sveltekit works from development to its second deploy", async ({ skip }) => {
   skip(!hasChromium, "needs Chromium");

@@ -1,12 +1,12 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { readText } from "../tidy/checkout.js";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
-import { userTool } from "./user-tools.js";
+import { ROOT } from "../../harness/index.ts";
+import { readText } from "../tidy/checkout.ts";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
+import { userTool } from "./user-tools.ts";
 
 const blocks = [...readText("docs/move-off-redis.md").matchAll(/^```.+?\n(.*?)^```$/gms)];
 const fromGuide = (part: string) => blocks.find(([, code]) => code!.includes(part))![1]!;

@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { PackedPackage } from "./pack-packages.js";
-import type { PackageRegistry } from "./package-registry.js";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
+import type { PackedPackage } from "./pack-packages.ts";
+import type { PackageRegistry } from "./package-registry.ts";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
 
 export interface UserProjectOptions {
   /** Created if missing. Must be outside the checkout, or its packages would be resolved. */

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { runTool } from "./run-tool.js";
-import { userEnvironment } from "./user-environment.js";
+import { runTool } from "./run-tool.ts";
+import { userEnvironment } from "./user-environment.ts";
 
 /** Package managers, test runners, bundlers and compilers that this checkout lacks, by command. */
 const tools = {

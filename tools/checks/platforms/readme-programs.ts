@@ -1,9 +1,9 @@
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ExpectStatic } from "vitest";
-import { blocksOf } from "../readme/blocks.js";
-import { openingPrograms } from "../readme/pages.js";
-import { readText } from "../tidy/checkout.js";
+import { blocksOf } from "../readme/blocks.ts";
+import { openingPrograms } from "../readme/pages.ts";
+import { readText } from "../tidy/checkout.ts";
 
 const blocks = blocksOf("README.md", readText("README.md"));
 export const installation = blocks.find(({ language }) => language === "sh")!.code;

@@ -3,11 +3,11 @@ import { once } from "node:events";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { it, onTestFinished } from "vitest";
+import { freePort } from "../../harness/index.ts";
 import { binaryOf } from "../packages/node-binary.mjs";
-import { copyPackageTo, expectReadmeToWork } from "./readme-programs.js";
-import { isLinux } from "./skips.js";
+import { copyPackageTo, expectReadmeToWork } from "./readme-programs.ts";
+import { isLinux } from "./skips.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 

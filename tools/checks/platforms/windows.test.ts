@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePort } from "@d-engine/harness";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { readText } from "../tidy/checkout.js";
-import { expectReadmeToWork, installation } from "./readme-programs.js";
+import { freePort } from "../../harness/index.ts";
+import { readText } from "../tidy/checkout.ts";
+import { expectReadmeToWork, installation } from "./readme-programs.ts";
 import {
   onDriveC,
   startWine,
@@ -21,9 +21,9 @@ const obstacle = whyNoWine();
 /** The tests that also run under Wine: locks, files, processes and takeovers. */
 const underWine = [
   "packages/platform",
-  "packages/storage/src/node/node-file-system.test.ts",
-  "packages/d-engine/test/shared-kills.test.ts",
-  "packages/d-engine/test/cli/held-windows.test.ts",
+  "src/store/storage/node/node-file-system.test.ts",
+  "test/host/shared-kills.test.ts",
+  "test/host/cli/held-windows.test.ts",
 ];
 
 async function expectSuccess(cwd: string, ...command: string[]): Promise<string> {

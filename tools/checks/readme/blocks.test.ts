@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { blocksOf, scenesOf } from "./blocks.js";
+import { blocksOf, scenesOf } from "./blocks.ts";
 
 const fence = (info: string, code = "x") => `\`\`\`${info}\n${code}\n\`\`\`\n`;
 const read = (markdown: string) => blocksOf("a.md", markdown);

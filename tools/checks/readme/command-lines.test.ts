@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { findBadCommands } from "./command-lines.js";
+import { findBadCommands } from "./command-lines.ts";
 
 const scripts = new Set(["start", "bench"]);
 

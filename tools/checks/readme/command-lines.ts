@@ -1,7 +1,7 @@
 import { CommanderError } from "commander";
-import { readFlags } from "../../../packages/d-engine/src/cli/etcd/serve/read-flags.js";
-import { buildProgram } from "../../../packages/d-engine/src/cli/run-cli.js";
-import { capture } from "../../../packages/d-engine/test/captured-io.js";
+import { readFlags } from "../../../src/cli/etcd/serve/read-flags.ts";
+import { buildProgram } from "../../../src/cli/run-cli.ts";
+import { capture } from "../../../test/host/captured-io.ts";
 
 /** Shell keywords, wrappers and variable assignments that may precede a command. */
 const prefixes =

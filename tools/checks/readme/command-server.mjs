@@ -1,7 +1,7 @@
 import { createServer } from "node:net";
 import { text } from "node:stream/consumers";
-import { processIo } from "../../../packages/d-engine/dist/cli/cli-io.js";
-import { runCli } from "../../../packages/d-engine/dist/cli/run-cli.js";
+import { processIo } from "../../../src/cli/cli-io.ts";
+import { runCli } from "../../../src/cli/run-cli.ts";
 
 const streams = processIo();
 

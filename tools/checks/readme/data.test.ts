@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { blocksOf } from "./blocks.js";
-import { checkData } from "./data.js";
+import { blocksOf } from "./blocks.ts";
+import { checkData } from "./data.ts";
 
 const check = (info: string, code: string) => () =>
   checkData(blocksOf("a.md", `\`\`\`${info}\n${code}\n\`\`\`\n`)[0]!);

@@ -1,7 +1,8 @@
 import { parse as parseTomlText } from "smol-toml";
 import { parseAllDocuments } from "yaml";
-import { readToml, resolveConfig } from "../../../packages/d-engine/src/internal.js";
-import type { Block } from "./blocks.js";
+import { resolveConfig } from "../../../src/host/config/resolve-config.ts";
+import { readToml } from "../../../src/host/config/toml-file.ts";
+import type { Block } from "./blocks.ts";
 
 /**
  * Throws if a data block is invalid. TOML is validated as node settings, like `d-engine config

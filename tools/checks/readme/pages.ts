@@ -1,5 +1,5 @@
-import { listPaths, readText } from "../tidy/checkout.js";
-import { type Block, blocksOf } from "./blocks.js";
+import { listPaths, readText } from "../tidy/checkout.ts";
+import { type Block, blocksOf } from "./blocks.ts";
 
 /** Lists the pages whose blocks are run or checked, sorted. The API reference has only fragments. */
 export function listPages(): string[] {

@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { importBundled } from "../compatibility/import-bundled.mjs";
 
-/** @type {[typeof import("./data.js"), typeof import("./command-lines.js")]} */
+/** @type {[typeof import("./data.ts"), typeof import("./command-lines.ts")]} */
 const [{ checkData }, { findBadCommands }] = await Promise.all([
   importBundled(join(import.meta.dirname, "data.ts")),
   importBundled(join(import.meta.dirname, "command-lines.ts")),
 ]);
 const { blocks, npmScripts } =
-  /** @type {{ blocks: import("./blocks.js").Block[], npmScripts?: string[] }} */ (
+  /** @type {{ blocks: import("./blocks.ts").Block[], npmScripts?: string[] }} */ (
     await json(process.stdin)
   );
 

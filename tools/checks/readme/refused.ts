@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { Block } from "./blocks.js";
+import type { Block } from "./blocks.ts";
 
 /** The build's objections to some blocks. Each line starts with the page and line of its block. */
 export interface Refused {

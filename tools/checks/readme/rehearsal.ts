@@ -1,11 +1,11 @@
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { freePort } from "@d-engine/harness";
-import { type Block, type Scene, scenesOf } from "./blocks.js";
-import { compileFolder } from "./compile-folder.js";
-import { ExampleHost, type Outcome } from "./example-host.js";
-import { installCommands, Shell } from "./shell.js";
+import { freePort } from "../../harness/index.ts";
+import { type Block, type Scene, scenesOf } from "./blocks.ts";
+import { compileFolder } from "./compile-folder.ts";
+import { ExampleHost, type Outcome } from "./example-host.ts";
+import { installCommands, Shell } from "./shell.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 const cli = join(root, "lib/cli.cjs");

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { isWindows } from "../platforms/skips.js";
-import { Shell } from "./shell.js";
+import { isWindows } from "../platforms/skips.ts";
+import { Shell } from "./shell.ts";
 
 let base: string;
 let shell: Shell;

@@ -2,7 +2,7 @@ import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { exampleTimeoutMs, type Outcome } from "./example-host.js";
+import { exampleTimeoutMs, type Outcome } from "./example-host.ts";
 
 /**
  * Commands that need their own process because they run for a long time or spawn children. All

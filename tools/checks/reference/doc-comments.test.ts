@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { checkExamples, examplesOf, readDocComments } from "./doc-examples.js";
+import { checkExamples, examplesOf, readDocComments } from "./doc-examples.ts";
 
 const comments = readDocComments();
 /** Generous, for a busy machine. The compiler normally takes a few seconds. */

@@ -1,9 +1,9 @@
 /** Type-checks the `@example` blocks that users see in their editors: those of the packed types. */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readDocumented } from "../compatibility/types/new-names.js";
-import { compileFolder } from "../readme/compile-folder.js";
-import { GIVEN, NESTJS } from "./given.js";
+import { readDocumented } from "../compatibility/types/new-names.ts";
+import { compileFolder } from "../readme/compile-folder.ts";
+import { GIVEN, NESTJS } from "./given.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 

@@ -1,6 +1,6 @@
 /** Checks the generated pages as committed. `npm run reference:check` keeps them current. */
 import { describe, expect, it } from "vitest";
-import { listPaths, readText } from "../tidy/checkout.js";
+import { listPaths, readText } from "../tidy/checkout.ts";
 
 const apiPages = listPaths("docs/api").filter((path) => !path.endsWith("README.md"));
 const api = apiPages.map(readText).join("\n");

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { namesFor } from "../../build/bundle.mjs";
-import type { Manifest } from "./import-rules.js";
-import { type SourceFile, sourceFile } from "./source.js";
+import type { Manifest } from "./import-rules.ts";
+import { type SourceFile, sourceFile } from "./source.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 
@@ -78,9 +78,9 @@ export function readEntryPoints(): Set<string> {
     "tools/checks/code-cache/global-setup.ts",
     "tools/checks/isolate-tests.ts",
     "tools/checks/seed-properties.ts",
-    "tools/harness/src/index.ts",
-    "tools/harness/src/test-environment.ts",
-    "tools/harness/src/workspace.ts",
+    "tools/harness/index.ts",
+    "tools/harness/test-environment.ts",
+    "tools/harness/workspace.ts",
   ]);
   for (const folder of packageFolders()) {
     const manifest = readPackageJson(`packages/${folder}/package.json`);

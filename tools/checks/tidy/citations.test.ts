@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findBadCitations, findUnguardedRules, ruleNames } from "./citations.js";
+import { findBadCitations, findUnguardedRules, ruleNames } from "./citations.ts";
 
 const page =
   "## Raft\n\n### cluster-time\n\n[t](../a.test.ts)\n\n### disk-full\n\n[t](errors.md)\n";

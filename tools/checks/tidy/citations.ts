@@ -1,4 +1,4 @@
-import { lineAt, type Violation } from "./source.js";
+import { lineAt, type Violation } from "./source.ts";
 
 /** Returns the names of the rules in docs/internals/design-rules.md. */
 export function ruleNames(designRules: string): Set<string> {

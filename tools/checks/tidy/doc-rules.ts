@@ -1,5 +1,5 @@
-import { resolveImport } from "./import-rules.js";
-import { lineAt, type SourceFile, type Violation } from "./source.js";
+import { resolveImport } from "./import-rules.ts";
+import { lineAt, type SourceFile, type Violation } from "./source.ts";
 
 interface ReExport {
   readonly name: string;

@@ -1,6 +1,6 @@
-import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
+import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
-const wrapper = "packages/platform/src/threads/files-sync.ts";
+const wrapper = "src/platform/threads/files-sync.ts";
 const advice = "can break the application's imports under pnpm: use files or filesSync";
 
 /** The asynchronous calls that leave their `stat` where the synchronous ones do. */

@@ -1,4 +1,4 @@
-import { lineAt, type SourceFile, type Violation } from "./source.js";
+import { lineAt, type SourceFile, type Violation } from "./source.ts";
 
 /** Besides the harness: the build, and checks that run installed packages or earlier releases. */
 const mayNameCommand =

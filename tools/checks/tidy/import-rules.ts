@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { type ImportStatement, matches, type SourceFile, type Violation } from "./source.js";
+import { type ImportStatement, matches, type SourceFile, type Violation } from "./source.ts";
 
 /** The package.json fields that the rules need. */
 export interface Manifest {
@@ -200,7 +200,7 @@ function importGraph(
 
 /** Finds a second implementation of the client. A new way to the store is a `Backend`. */
 export function findSecondClients(file: SourceFile): Violation[] {
-  if (file.path === "packages/client/src/api/kv/backend-client.ts") return [];
+  if (file.path === "src/client/api/kv/backend-client.ts") return [];
   const advice = "only BackendClient extends EncodingClient; write a Backend instead";
   return matches(file, "code", /\bextends\s+EncodingClient\b/g, () => advice);
 }

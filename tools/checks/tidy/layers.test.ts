@@ -8,10 +8,10 @@ import {
   findNetworkImports,
   findStaleLayers,
   readLayers,
-} from "./layers.js";
-import { sourceFile } from "./source.js";
+} from "./layers.ts";
+import { sourceFile } from "./source.ts";
 
-const client = "packages/client/src";
+const client = "src/client";
 
 describe("the table of folders", () => {
   const table = readLayers(`
@@ -80,10 +80,7 @@ describe("findNetworkImports", () => {
 
 it("finds an import of a deprecated name from the client", () => {
   const index = sourceFile("index.ts", 'export { a, /** @deprecated */ type B } from "./a.js";');
-  const file = sourceFile(
-    "packages/node/src/a.ts",
-    'import { a, type B } from "@d-engine/client";',
-  );
+  const file = sourceFile("src/member/node/a.ts", 'import { a, type B } from "@d-engine/client";');
   expect(findDeprecatedImports(file, deprecatedExports(index))).toMatchObject([
     { message: expect.stringContaining("imports B") },
   ]);
@@ -95,7 +92,7 @@ it.each([
   { row: "core, kv, proto", found: true },
 ])('compares a package\'s imports with the table row "$row"', ({ row, found }) => {
   const file = sourceFile(
-    "packages/rpc/src/a.ts",
+    "src/wire/rpc/a.ts",
     'import "@d-engine/core";\nimport "@d-engine/proto";',
   );
   const mismatches = findMapMismatches(`| \`rpc\` | gRPC | ${row} |`, [file]);

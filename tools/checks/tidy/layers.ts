@@ -1,5 +1,5 @@
-import { ARROWS, resolveImport } from "./import-rules.js";
-import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
+import { ARROWS, resolveImport } from "./import-rules.ts";
+import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
 /**
  * The parts of each package, highest layer first. A part is a folder such as `wire/`, a file at the
@@ -73,7 +73,7 @@ const network = /^(?:node:(?:net|tls)|@d-engine\/rpc\/http2)$/;
 /** Keeps sockets out of code that is simulated, and the gRPC library out of everything but `legacy`. */
 export function findNetworkImports({ path, imports }: SourceFile): Violation[] {
   if (locate(path) === undefined || testCode.test(path)) return [];
-  const isLegacy = path.startsWith("packages/client/src/legacy/");
+  const isLegacy = path.startsWith("src/client/legacy/");
   return imports
     .filter(({ specifier, typeOnly }) =>
       specifier.startsWith("@grpc/")

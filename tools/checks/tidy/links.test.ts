@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { findDeadLinks } from "./links.js";
+import { findDeadLinks } from "./links.ts";
 
 const files = new Map([["x.md", "# The `get()` call\n## Part\n## Part\n```sh\n# comment\n```\n"]]);
 const targets = {

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { lineAt, type Violation } from "./source.js";
+import { lineAt, type Violation } from "./source.ts";
 
 /** The files that a page may link to. Paths are relative to the root. */
 export interface LinkTargets {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { findDeadCitations, findOldVersions } from "./manual.js";
+import { findDeadCitations, findOldVersions } from "./manual.ts";
 
 describe("findDeadCitations", () => {
   const targets = {

@@ -1,5 +1,5 @@
-import { findDeadLinks, type LinkTargets } from "./links.js";
-import { lineAt, type Violation } from "./source.js";
+import { findDeadLinks, type LinkTargets } from "./links.ts";
+import { lineAt, type Violation } from "./source.ts";
 
 /** Matches `docs/PAGE.md`, with an anchor or with `'Heading' in` before it. */
 const citation = /(?:'([^'\n]+)' in )?\b(docs\/[\w/-]+\.md)(#[\w-]+)?/g;

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
-import { findStaleNames } from "./map-names.js";
-import { sourceFile } from "./source.js";
+import { findStaleNames } from "./map-names.ts";
+import { sourceFile } from "./source.ts";
 
-const path = "packages/jobs/src/store/change.ts";
+const path = "src/jobs/store/change.ts";
 const file = sourceFile(path, "class Change {\n  async end() {\n    park(); // gone\n  }\n}");
 
 it.each([

@@ -1,4 +1,4 @@
-import { lineAt, type SourceFile, type Violation } from "./source.js";
+import { lineAt, type SourceFile, type Violation } from "./source.ts";
 
 /** Matches a word in backticks, or the first word of a label in a state diagram. */
 const mention = /(?<![`\w])`(\w[\w./-]*)`|--> \S+: ([\w.]+)/g;

@@ -1,4 +1,4 @@
-import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
+import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
 const production =
   /^packages\/(?!testing\/|simulator\/)[\w-]+\/src\/(?!.*(?:\.test\.ts$|\/testing\/))/;

@@ -1,4 +1,4 @@
-import { matches, type SourceFile, type Violation } from "./source.js";
+import { matches, type SourceFile, type Violation } from "./source.ts";
 
 /**
  * Sources of nondeterminism. The pure packages' compiler settings hide most of them; this covers
@@ -13,7 +13,7 @@ const impureInNode =
 
 const purePackages = /^packages\/(?:core|codec|kv)\/src\//;
 /** Shared by the packages that do I/O, which have no other dependency in common. */
-export const realTimeFile = "packages/core/src/timing/real-time.ts";
+export const realTimeFile = "src/base/timing/real-time.ts";
 
 const node = /^packages\/node\/src\//;
 

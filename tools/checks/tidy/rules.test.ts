@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { findUndocumented } from "./doc-rules.js";
+import { findUndocumented } from "./doc-rules.ts";
 import {
   findCycles,
   findForbiddenDependencies,
   findForbiddenImports,
   findUnusedFiles,
   type Manifest,
-} from "./import-rules.js";
-import { findRepeatedSizes, findStrayConnections } from "./network.js";
-import { findImpurity } from "./purity.js";
-import { sourceFile } from "./source.js";
+} from "./import-rules.ts";
+import { findRepeatedSizes, findStrayConnections } from "./network.ts";
+import { findImpurity } from "./purity.ts";
+import { sourceFile } from "./source.ts";
 import {
   findDefaultExports,
   findLeftovers,
@@ -17,11 +17,11 @@ import {
   findMisplacedTests,
   findRegistryHosts,
   findStarExports,
-} from "./text-rules.js";
-import { findBareTimers } from "./timers.js";
+} from "./text-rules.ts";
+import { findBareTimers } from "./timers.ts";
 
-const core = "packages/core/src/a.ts";
-const driver = "packages/node/src/driver/a.ts";
+const core = "src/raft/a.ts";
+const driver = "src/member/node/driver/a.ts";
 
 const manifests: readonly Manifest[] = [
   { folder: "core", name: "@d-engine/core", dependencies: [] },
@@ -34,8 +34,8 @@ describe("findImpurity", () => {
   it.each([
     { name: "Date", path: core, text: "const t = Date.now();" },
     { name: "Math.random", path: core, text: "const r = Math.random();" },
-    { name: "a timer", path: "packages/kv/src/a.ts", text: "setTimeout(f, 1);" },
-    { name: "a locale", path: "packages/codec/src/a.ts", text: "a.localeCompare(b);" },
+    { name: "a timer", path: "src/store/kv/a.ts", text: "setTimeout(f, 1);" },
+    { name: "a locale", path: "src/wire/codec/a.ts", text: "a.localeCompare(b);" },
     {
       name: "a declaration that bypasses the compiler settings",
       path: core,
@@ -55,9 +55,9 @@ describe("findImpurity", () => {
   it.each([
     { name: "words in comments", path: core, text: "// Date.now() would be wrong" },
     { name: "words in strings", path: core, text: 'throw new Error("process Date");' },
-    { name: "tests", path: "packages/core/src/a.test.ts", text: "Date.now();" },
-    { name: "test helpers", path: "packages/core/src/testing/a.ts", text: "Date.now();" },
-    { name: "packages that may be impure", path: "packages/storage/src/a.ts", text: "Date.now();" },
+    { name: "tests", path: "src/raft/a.test.ts", text: "Date.now();" },
+    { name: "test helpers", path: "src/raft/testing/a.ts", text: "Date.now();" },
+    { name: "packages that may be impure", path: "src/store/storage/a.ts", text: "Date.now();" },
     {
       name: "identifiers that contain a banned word",
       path: core,
@@ -69,7 +69,7 @@ describe("findImpurity", () => {
 });
 
 describe("findStrayConnections", () => {
-  const path = "packages/server/src/join/a.ts";
+  const path = "src/member/server/join/a.ts";
 
   it.each([
     'import { createServer, connect } from "node:net";',
@@ -79,10 +79,8 @@ describe("findStrayConnections", () => {
     "const socket = net.connect(port);",
   ])("finds %s", (text) => {
     expect(findStrayConnections(sourceFile(path, text))).toHaveLength(1);
-    expect(findStrayConnections(sourceFile("packages/server/src/wire/a.ts", text))).toEqual([]);
-    expect(findStrayConnections(sourceFile("packages/server/src/join/a.test.ts", text))).toEqual(
-      [],
-    );
+    expect(findStrayConnections(sourceFile("src/member/server/wire/a.ts", text))).toEqual([]);
+    expect(findStrayConnections(sourceFile("src/member/server/join/a.test.ts", text))).toEqual([]);
   });
 
   it.each([
@@ -95,21 +93,21 @@ describe("findStrayConnections", () => {
 });
 
 describe("findRepeatedSizes", () => {
-  const one = sourceFile("packages/client/src/a.ts", "const answerBytesMax = 64 * 1024;");
+  const one = sourceFile("src/client/a.ts", "const answerBytesMax = 64 * 1024;");
 
   it("finds a size limit defined in two files, even with equal values", () => {
-    const other = sourceFile("packages/node/src/b.ts", "x = { answerBytesMax: 65_536 };");
+    const other = sourceFile("src/member/node/b.ts", "x = { answerBytesMax: 65_536 };");
     expect(findRepeatedSizes([one, other])).toMatchObject([{ path: other.path, line: 1 }]);
   });
 
   it("allows a size limit that refers to the original definition", () => {
-    const other = sourceFile("packages/node/src/b.ts", "x = { answerBytesMax: A.answerBytesMax };");
+    const other = sourceFile("src/member/node/b.ts", "x = { answerBytesMax: A.answerBytesMax };");
     expect(findRepeatedSizes([one, other])).toEqual([]);
   });
 });
 
 describe("findBareTimers", () => {
-  const path = "packages/client/src/a.ts";
+  const path = "src/client/a.ts";
   it.each([
     "setTimeout(give, timeoutMs);",
     "globals.push(setTimeout);",
@@ -120,8 +118,8 @@ describe("findBareTimers", () => {
   });
 
   it.each([
-    { name: "the clock", path: "packages/client/src/api/system-clock.ts" },
-    { name: "tests", path: "packages/client/src/a.test.ts" },
+    { name: "the clock", path: "src/client/api/system-clock.ts" },
+    { name: "tests", path: "src/client/a.test.ts" },
     { name: "tools", path: "tools/a.ts" },
   ])("ignores $name", ({ path }) => {
     expect(findBareTimers(sourceFile(path, "setTimeout(f, ms);"))).toEqual([]);
@@ -145,13 +143,13 @@ describe("findForbiddenImports", () => {
     { name: "for side effects only", path: core, text: 'import "@d-engine/kv";' },
     {
       name: "that the manifest does not declare",
-      path: "packages/kv/src/a.ts",
+      path: "src/store/kv/a.ts",
       text: 'import p from "pino";',
     },
     { name: "of the package itself", path: core, text: 'import { a } from "@d-engine/core";' },
     {
       name: "of the server from the simulator",
-      path: "packages/simulator/src/a.ts",
+      path: "src/simulator/a.ts",
       text: 'import { a } from "@d-engine/server";',
     },
   ])("finds an import $name", ({ path, text }) => {
@@ -159,11 +157,11 @@ describe("findForbiddenImports", () => {
   });
 
   it.each([
-    { path: "packages/kv/src/a.ts", text: 'import { a } from "@d-engine/core";' },
-    { path: "packages/kv/src/a.ts", text: 'import b from "sorted-btree";' },
-    { path: "packages/simulator/src/a.ts", text: 'import { a } from "@d-engine/node";' },
-    { path: "packages/core/src/a.test.ts", text: 'import { it } from "vitest";' },
-    { path: "packages/core/src/testing/a.ts", text: 'import { it } from "vitest";' },
+    { path: "src/store/kv/a.ts", text: 'import { a } from "@d-engine/core";' },
+    { path: "src/store/kv/a.ts", text: 'import b from "sorted-btree";' },
+    { path: "src/simulator/a.ts", text: 'import { a } from "@d-engine/node";' },
+    { path: "src/raft/a.test.ts", text: 'import { it } from "vitest";' },
+    { path: "src/raft/testing/a.ts", text: 'import { it } from "vitest";' },
     { path: core, text: '// import { a } from "@d-engine/kv";' },
   ])("allows $text in $path", ({ path, text }) => {
     expect(findForbiddenImports(sourceFile(path, text), manifests)).toEqual([]);
@@ -263,20 +261,20 @@ describe("the export rules", () => {
 
   it("find `export *` in an index file, except in the generated package", () => {
     const text = 'export * from "./a.js";\nexport type * from "./b.js";';
-    expect(findStarExports(sourceFile("packages/kv/src/index.ts", text))).toHaveLength(2);
-    expect(findStarExports(sourceFile("packages/proto/src/index.ts", text))).toEqual([]);
+    expect(findStarExports(sourceFile("src/store/kv/index.ts", text))).toHaveLength(2);
+    expect(findStarExports(sourceFile("src/wire/proto/index.ts", text))).toEqual([]);
   });
 });
 
 describe("findMisplacedTests", () => {
   it.each([
-    { path: "packages/kv/src/a.test.ts", text: 'import { connect } from "node:net";', found: 1 },
+    { path: "src/store/kv/a.test.ts", text: 'import { connect } from "node:net";', found: 1 },
     {
-      path: "packages/kv/src/a.test.ts",
+      path: "src/store/kv/a.test.ts",
       text: 'import type { Socket } from "node:net";',
       found: 0,
     },
-    { path: "packages/kv/test/a.test.ts", text: 'import { connect } from "node:net";', found: 0 },
+    { path: "test/kv/a.test.ts", text: 'import { connect } from "node:net";', found: 0 },
   ])("reports $found violations in $path: $text", ({ path, text, found }) => {
     expect(findMisplacedTests(sourceFile(path, text))).toHaveLength(found);
   });
@@ -308,7 +306,7 @@ describe("findLockGaps", () => {
 });
 
 describe("findUndocumented", () => {
-  const indexes = new Map([["@d-engine/core", "packages/core/src/index.ts"]]);
+  const indexes = new Map([["@d-engine/core", "src/raft/index.ts"]]);
   const check = (texts: Readonly<Record<string, string>>) => {
     const files = Object.entries(texts).map(([path, text]) => sourceFile(path, text));
     const byPath = new Map(files.map((file) => [file.path, file]));
@@ -326,10 +324,10 @@ describe("findUndocumented", () => {
   it("follows aliases and re-exports across packages", () => {
     const texts = {
       "index.ts": 'export { type B as A } from "@d-engine/core";',
-      "packages/core/src/index.ts": 'export type { B } from "./b.js";',
-      "packages/core/src/b.ts": "export interface B {}",
+      "src/raft/index.ts": 'export type { B } from "./b.js";',
+      "src/raft/b.ts": "export interface B {}",
     };
-    expect(check(texts)).toEqual(["B has no doc comment (packages/core/src/b.ts:1)"]);
+    expect(check(texts)).toEqual(["B has no doc comment (src/raft/b.ts:1)"]);
   });
 
   it("accepts documented names and third-party names", () => {

@@ -1,4 +1,4 @@
-import { lineAt, matches, type SourceFile, type Violation } from "./source.js";
+import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
 /** Finds unfinished work: focused or skipped tests, and notes without an issue number. */
 export function findLeftovers(file: SourceFile): Violation[] {

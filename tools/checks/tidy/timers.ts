@@ -1,23 +1,23 @@
-import { realTimeFile } from "./purity.js";
-import { matches, type SourceFile, type Violation } from "./source.js";
+import { realTimeFile } from "./purity.ts";
+import { matches, type SourceFile, type Violation } from "./source.ts";
 
 /** The files that may call `setTimeout` directly, and why that is safe. */
 const exemptFiles: Readonly<Record<string, string>> = {
   [realTimeFile]: "only captures the function",
-  "packages/rpc/src/http2/timers.ts": "splits long delays into parts",
-  "packages/client/src/api/system-clock.ts": "the client's clock, which splits long delays",
-  "packages/storage/src/node/node-clock.ts": "the node's clock, which splits long delays",
-  "packages/server/src/peers/snapshot-learner.ts":
+  "src/wire/rpc/http2/timers.ts": "splits long delays into parts",
+  "src/client/api/system-clock.ts": "the client's clock, which splits long delays",
+  "src/store/storage/node/node-clock.ts": "the node's clock, which splits long delays",
+  "src/member/server/peers/snapshot-learner.ts":
     "a fixed timeout of seconds, reset by each message",
-  "packages/server/src/peers/snapshot-pull.ts": "a fixed timeout of seconds, reset by each message",
-  "packages/rpc/src/client/host-lookup.ts": "a fixed delay of 250 ms",
-  "packages/platform/src/threads/file-calls.ts": "a fixed delay of 500 ms",
-  "packages/platform/src/threads/thread-pool.ts": "fixed delays of at most 10 s",
-  "packages/platform/src/unix/unix-locks.ts": "a fixed timeout of seconds",
-  "packages/platform/src/windows/busy-files.ts": "delays of at most 100 ms",
-  "packages/platform/src/windows/pipe-handshake.ts": "a fixed timeout of seconds",
-  "packages/d-engine/src/cli/held/end-process-tree.ts": "a fixed timeout of seconds",
-  "packages/d-engine/src/cli/cli-io.ts": "a fixed timeout of seconds",
+  "src/member/server/peers/snapshot-pull.ts": "a fixed timeout of seconds, reset by each message",
+  "src/wire/rpc/client/host-lookup.ts": "a fixed delay of 250 ms",
+  "src/platform/threads/file-calls.ts": "a fixed delay of 500 ms",
+  "src/platform/threads/thread-pool.ts": "fixed delays of at most 10 s",
+  "src/platform/unix/unix-locks.ts": "a fixed timeout of seconds",
+  "src/platform/windows/busy-files.ts": "delays of at most 100 ms",
+  "src/platform/windows/pipe-handshake.ts": "a fixed timeout of seconds",
+  "src/cli/held/end-process-tree.ts": "a fixed timeout of seconds",
+  "src/cli/cli-io.ts": "a fixed timeout of seconds",
 };
 
 /**

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import type { EngineClient, EngineError, SharedEngine } from "d-engine";
-import type { Program } from "./plan.js";
-import type { Scene } from "./scene.js";
-import { Handle } from "./system/handle.js";
-import { runFile } from "./system/loader.js";
-import type { SimulatedProcess } from "./system/process.js";
+import type { Program } from "./plan.ts";
+import type { Scene } from "./scene.ts";
+import { Handle } from "./system/handle.ts";
+import { runFile } from "./system/loader.ts";
+import type { SimulatedProcess } from "./system/process.ts";
 
 type Library = typeof import("d-engine") &
   typeof import("d-engine/coordination") &

@@ -2,12 +2,12 @@ import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { expect, it, onTestFinished } from "vitest";
-import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
-import { seed } from "../../checks/seed.js";
-import { drawPlan, machinesOf } from "./plan.js";
-import { LIB } from "./stage.js";
+import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";
+import { seed } from "../../checks/seed.ts";
+import { ROOT } from "../../harness/index.ts";
+import { drawPlan, machinesOf } from "./plan.ts";
+import { LIB } from "./stage.ts";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 

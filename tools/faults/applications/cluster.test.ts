@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
-import type { AppProcess } from "./app-process.js";
-import { LIB, Stage } from "./stage.js";
-import { runFile } from "./system/loader.js";
-import { addressOf } from "./system/network.js";
-import { EPOCH_MS } from "./system/timers.js";
+import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";
+import type { AppProcess } from "./app-process.ts";
+import { LIB, Stage } from "./stage.ts";
+import { runFile } from "./system/loader.ts";
+import { addressOf } from "./system/network.ts";
+import { EPOCH_MS } from "./system/timers.ts";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 

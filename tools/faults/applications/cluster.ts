@@ -1,8 +1,8 @@
-import { inflict } from "./faults.js";
-import type { ClusterAction } from "./plan.js";
-import type { Scene } from "./scene.js";
-import type { Supervisor } from "./supervisor.js";
-import { FAILOVER_MS, type Trouble } from "./troubles.js";
+import { inflict } from "./faults.ts";
+import type { ClusterAction } from "./plan.ts";
+import type { Scene } from "./scene.ts";
+import type { Supervisor } from "./supervisor.ts";
+import { FAILOVER_MS, type Trouble } from "./troubles.ts";
 
 const lookMs = 20;
 /** What a lagging member has to fetch. */

@@ -1,7 +1,7 @@
-import type { AppProcess } from "./app-process.js";
-import type { Ambush, Fault } from "./plan.js";
-import type { Supervisor } from "./supervisor.js";
-import { PREEMPTION_MS } from "./system/process.js";
+import type { AppProcess } from "./app-process.ts";
+import type { Ambush, Fault } from "./plan.ts";
+import type { Supervisor } from "./supervisor.ts";
+import { PREEMPTION_MS } from "./system/process.ts";
 
 /** The engine may take this long to recover from a failed sync or a lack of descriptors. */
 const recoveryMs = 3_000;

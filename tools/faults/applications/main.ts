@@ -1,11 +1,11 @@
 import { fileURLToPath } from "node:url";
-import { option, printReport, progress, runTool, UsageError } from "@d-engine/harness";
-import { runInWorkers } from "@d-engine/simulator/internal";
-import { drawPlan, machinesOf, withTenants } from "./plan.js";
-import { type RunOutcome, runPlan } from "./run.js";
-import { RULES } from "./scene.js";
-import { LIB } from "./stage.js";
-import { sharing } from "./system/loader.js";
+import { runInWorkers } from "../../../src/simulator/seed-workers.ts";
+import { option, printReport, progress, runTool, UsageError } from "../../harness/index.ts";
+import { drawPlan, machinesOf, withTenants } from "./plan.ts";
+import { type RunOutcome, runPlan } from "./run.ts";
+import { RULES } from "./scene.ts";
+import { LIB } from "./stage.ts";
+import { sharing } from "./system/loader.ts";
 
 await runTool({
   name: "applications",
@@ -59,7 +59,7 @@ blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join("
         .values();
       await runInWorkers({
         jobs,
-        workerScript: fileURLToPath(new URL("worker-main.js", import.meta.url)),
+        workerScript: fileURLToPath(new URL("worker-main.ts", import.meta.url)),
         args: [tenants ? "tenants" : "usual", ...libs],
         next: () => chosen.next().value,
         onOutcome,

@@ -1,8 +1,8 @@
-import { Prng } from "@d-engine/simulator/internal";
 import type { SharedConfig } from "d-engine";
-import type { MachineTraits } from "./system/machine.js";
-import { addressOf } from "./system/network.js";
-import { drawTenantPlan, type TenantPlan } from "./tenants/tenant-plan.js";
+import { Prng } from "../../../src/simulator/prng.ts";
+import type { MachineTraits } from "./system/machine.ts";
+import { addressOf } from "./system/network.ts";
+import { drawTenantPlan, type TenantPlan } from "./tenants/tenant-plan.ts";
 
 export const TASKS = [
   "writes",

@@ -1,22 +1,28 @@
-import { Prng } from "@d-engine/simulator/internal";
-import type { AppProcess } from "./app-process.js";
-import { Cluster } from "./cluster.js";
-import { inflict, layAmbush } from "./faults.js";
-import type { Action, Plan, PlannedEvent, Program, TaskName } from "./plan.js";
-import { isClusterAction } from "./plan.js";
-import { type Finding, Scene } from "./scene.js";
-import { Supervisor } from "./supervisor.js";
-import { Network } from "./system/network.js";
-import { QUIET_MS } from "./tenants/tenants.js";
-import { Channels } from "./workloads/channels.js";
-import { readHistory } from "./workloads/history.js";
-import { Jobs } from "./workloads/jobs.js";
-import { LEASE_MS, Locks } from "./workloads/locks.js";
-import { Reads } from "./workloads/reads.js";
-import { TenantSites } from "./workloads/tenant-sites.js";
-import { Transactions } from "./workloads/transactions.js";
-import { Updates } from "./workloads/updates.js";
-import { Writes } from "./workloads/writes.js";
+import { Prng } from "../../../src/simulator/prng.ts";
+import type { AppProcess } from "./app-process.ts";
+import { Cluster } from "./cluster.ts";
+import { inflict, layAmbush } from "./faults.ts";
+import {
+  type Action,
+  isClusterAction,
+  type Plan,
+  type PlannedEvent,
+  type Program,
+  type TaskName,
+} from "./plan.ts";
+import { type Finding, Scene } from "./scene.ts";
+import { Supervisor } from "./supervisor.ts";
+import { Network } from "./system/network.ts";
+import { QUIET_MS } from "./tenants/tenants.ts";
+import { Channels } from "./workloads/channels.ts";
+import { readHistory } from "./workloads/history.ts";
+import { Jobs } from "./workloads/jobs.ts";
+import { LEASE_MS, Locks } from "./workloads/locks.ts";
+import { Reads } from "./workloads/reads.ts";
+import { TenantSites } from "./workloads/tenant-sites.ts";
+import { Transactions } from "./workloads/transactions.ts";
+import { Updates } from "./workloads/updates.ts";
+import { Writes } from "./workloads/writes.ts";
 
 export interface RunOutcome {
   readonly seed: number;

@@ -1,7 +1,7 @@
-import { World } from "@d-engine/simulator/internal";
-import type { Machine } from "./system/machine.js";
-import { TENANT_RULES } from "./tenants/evidence.js";
-import { Troubles } from "./troubles.js";
+import { World } from "../../../src/simulator/world/world.ts";
+import type { Machine } from "./system/machine.ts";
+import { TENANT_RULES } from "./tenants/evidence.ts";
+import { Troubles } from "./troubles.ts";
 
 /** The promises that a run checks. docs/internals/testing.md explains them. */
 export const RULES = [

@@ -1,12 +1,12 @@
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
-import { Prng } from "@d-engine/simulator/internal";
-import type { AppProcess } from "./app-process.js";
-import { inflict } from "./faults.js";
-import type { Fault, Plan, Program } from "./plan.js";
-import { Scene } from "./scene.js";
-import { Supervisor } from "./supervisor.js";
-import { Network } from "./system/network.js";
+import { Prng } from "../../../src/simulator/prng.ts";
+import { ROOT } from "../../harness/index.ts";
+import type { AppProcess } from "./app-process.ts";
+import { inflict } from "./faults.ts";
+import type { Fault, Plan, Program } from "./plan.ts";
+import { Scene } from "./scene.ts";
+import { Supervisor } from "./supervisor.ts";
+import { Network } from "./system/network.ts";
 
 export const LIB = join(ROOT, "lib");
 

@@ -1,12 +1,12 @@
 import { constants } from "node:fs";
-import type { Prng } from "@d-engine/simulator/internal";
-import { AppProcess } from "./app-process.js";
-import type { Plan, Program, Target } from "./plan.js";
-import type { Scene } from "./scene.js";
-import { Machine } from "./system/machine.js";
-import type { Network } from "./system/network.js";
-import type { SimulatedProcess } from "./system/process.js";
-import type { Trouble } from "./troubles.js";
+import type { Prng } from "../../../src/simulator/prng.ts";
+import { AppProcess } from "./app-process.ts";
+import type { Plan, Program, Target } from "./plan.ts";
+import type { Scene } from "./scene.ts";
+import { Machine } from "./system/machine.ts";
+import type { Network } from "./system/network.ts";
+import type { SimulatedProcess } from "./system/process.ts";
+import type { Trouble } from "./troubles.ts";
 
 /** The delay before a program is started again, if it has ended by itself. */
 const restartMs = 1_000;

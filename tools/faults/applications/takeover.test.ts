@@ -1,11 +1,11 @@
-import { Prng } from "@d-engine/simulator/internal";
 import { describe, expect, it } from "vitest";
-import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
-import { seed } from "../../checks/seed.js";
-import { slowRepeats } from "../../checks/thorough.js";
-import type { Ambush, Fault, Plan, Program } from "./plan.js";
-import { runPlan } from "./run.js";
-import { EMPTY_PLAN, LIB } from "./stage.js";
+import { Prng } from "../../../src/simulator/prng.ts";
+import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";
+import { seed } from "../../checks/seed.ts";
+import { slowRepeats } from "../../checks/thorough.ts";
+import type { Ambush, Fault, Plan, Program } from "./plan.ts";
+import { runPlan } from "./run.ts";
+import { EMPTY_PLAN, LIB } from "./stage.ts";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 

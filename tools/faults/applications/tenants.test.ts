@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { expect, it } from "vitest";
 import { RELEASES } from "../../checks/compatibility/releases.mjs";
-import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
-import { seed } from "../../checks/seed.js";
-import { isBeforeRelease } from "../../checks/thorough.js";
-import { buildOf, commitOf } from "../chaos/versions/old-build.js";
-import { drawPlan, withTenants } from "./plan.js";
-import { runPlan } from "./run.js";
-import { RULES, type Rule } from "./scene.js";
-import { LIB } from "./stage.js";
+import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";
+import { seed } from "../../checks/seed.ts";
+import { isBeforeRelease } from "../../checks/thorough.ts";
+import { ROOT } from "../../harness/index.ts";
+import { buildOf, commitOf } from "../chaos/versions/old-build.ts";
+import { drawPlan, withTenants } from "./plan.ts";
+import { runPlan } from "./run.ts";
+import { RULES, type Rule } from "./scene.ts";
+import { LIB } from "./stage.ts";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 

@@ -1,5 +1,5 @@
-import type { Machine } from "./system/machine.js";
-import type { SimulatedProcess } from "./system/process.js";
+import type { Machine } from "./system/machine.ts";
+import type { SimulatedProcess } from "./system/process.ts";
 
 export type TroubleKind =
   /** A process's main thread is busy. */

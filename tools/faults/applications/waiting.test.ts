@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { isWindows, skipAllIf } from "../../checks/platforms/skips.js";
-import type { AppProcess } from "./app-process.js";
-import { Stage } from "./stage.js";
+import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";
+import type { AppProcess } from "./app-process.ts";
+import { Stage } from "./stage.ts";
 
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 

@@ -1,7 +1,7 @@
 /** Runs the seeds that `main.ts` sends. The arguments are the kind of tasks, and the builds to load. */
-import { serveSeeds } from "@d-engine/simulator/internal";
-import { drawPlan, withTenants } from "./plan.js";
-import { runPlan } from "./run.js";
+import { serveSeeds } from "../../../src/simulator/seed-workers.ts";
+import { drawPlan, withTenants } from "./plan.ts";
+import { runPlan } from "./run.ts";
 
 const [tasks, ...libs] = process.argv.slice(2);
 

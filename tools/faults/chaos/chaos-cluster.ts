@@ -1,9 +1,9 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { cliOf, type Exit, NodeProcess } from "@d-engine/harness";
-import type { Host } from "./network/host.js";
-import type { NodeLocations } from "./network/network.js";
+import { cliOf, type Exit, NodeProcess } from "../../harness/index.ts";
+import type { Host } from "./network/host.ts";
+import type { NodeLocations } from "./network/network.ts";
 
 /** The build that a node runs. */
 export interface NodeBuild {

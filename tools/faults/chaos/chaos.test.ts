@@ -1,12 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseHistory } from "@d-engine/simulator";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { seed } from "../../checks/seed.js";
-import { isBeforeRelease } from "../../checks/thorough.js";
-import { FAULT_NAMES } from "./faults/fault-deck.js";
-import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.js";
+import { parseHistory } from "../../../src/simulator/checkers/history-file.ts";
+import { seed } from "../../checks/seed.ts";
+import { isBeforeRelease } from "../../checks/thorough.ts";
+import { FAULT_NAMES } from "./faults/fault-deck.ts";
+import { type ChaosOptions, type ChaosReport, runChaos } from "./run-chaos.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
 

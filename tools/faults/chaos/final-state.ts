@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, connectLazily, type EngineClient, type ScanResult } from "d-engine/client";
-import type { RecordedOperation } from "./clients/recorded-operation.js";
+import type { RecordedOperation } from "./clients/recorded-operation.ts";
 
 export interface FinalStateOptions {
   /** `host:port` of every node. */

@@ -1,7 +1,7 @@
 import { connectAdmin, isEngineError } from "d-engine/client";
-import type { ChaosCluster } from "./chaos-cluster.js";
-import type { Host } from "./network/host.js";
-import type { NodeLocations } from "./network/network.js";
+import type { ChaosCluster } from "./chaos-cluster.ts";
+import type { Host } from "./network/host.ts";
+import type { NodeLocations } from "./network/network.ts";
 
 /** Makes one attempt to transfer leadership to `to`. Resolves with the reason if that fails. */
 export async function handOver(

@@ -1,7 +1,7 @@
 import { createWriteStream, type WriteStream } from "node:fs";
-import type { HistoryOperation } from "@d-engine/simulator";
-import type { Life } from "./chaos-cluster.js";
-import type { RecordedOperation } from "./clients/recorded-operation.js";
+import type { HistoryOperation } from "../../../src/simulator/checkers/history.ts";
+import type { Life } from "./chaos-cluster.ts";
+import type { RecordedOperation } from "./clients/recorded-operation.ts";
 
 /**
  * Records all operations, in memory for the checker and in a file for debugging and other checkers.

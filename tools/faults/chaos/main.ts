@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { option, printReport, progress, ROOT, runTool, UsageError } from "@d-engine/harness";
-import { runChaos } from "./run-chaos.js";
+import { option, printReport, progress, ROOT, runTool, UsageError } from "../../harness/index.ts";
+import { runChaos } from "./run-chaos.ts";
 
 await runTool({
   name: "chaos",

@@ -1,6 +1,6 @@
-import { freePorts, type NodeProcess } from "@d-engine/harness";
-import type { ChaosCluster } from "./chaos-cluster.js";
-import type { Host } from "./network/host.js";
+import { freePorts, type NodeProcess } from "../../harness/index.ts";
+import type { ChaosCluster } from "./chaos-cluster.ts";
+import type { Host } from "./network/host.ts";
 
 /** The metrics that show whether a run has exercised the page files. */
 const samples = {

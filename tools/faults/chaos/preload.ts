@@ -1,5 +1,5 @@
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { compiled } from "./clients/site.js";
+import { compiled } from "./clients/site.ts";
 
 /** Returns Node.js options that preload one of this tool's scripts with the given parameters. */
 export function preload(script: URL, parameters: Readonly<Record<string, number>>): string[] {

@@ -1,29 +1,29 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng } from "@d-engine/harness";
-import { ChaosCluster } from "./chaos-cluster.js";
-import { JudgedLoad } from "./clients/judged-load.js";
-import type { RecordedOperation } from "./clients/recorded-operation.js";
-import { type CoordinationCounts, CoordinationRun } from "./coordination/coordination-run.js";
-import { type EtcdCounts, EtcdRun } from "./etcd/etcd-run.js";
+import { Prng } from "../../harness/index.ts";
+import { ChaosCluster } from "./chaos-cluster.ts";
+import { JudgedLoad } from "./clients/judged-load.ts";
+import type { RecordedOperation } from "./clients/recorded-operation.ts";
+import { type CoordinationCounts, CoordinationRun } from "./coordination/coordination-run.ts";
+import { type EtcdCounts, EtcdRun } from "./etcd/etcd-run.ts";
 import {
   FAULT_NAMES,
   FAULTS,
   FaultDeck,
   type FaultName,
   possibleFaults,
-} from "./faults/fault-deck.js";
-import type { HistoryRecorder } from "./history-recorder.js";
-import type { MembershipCounts } from "./membership/membership-counts.js";
-import { type Demand, MembershipRun } from "./membership/membership-run.js";
-import { smallLogArgs } from "./membership/node-settings.js";
-import { type SnapshotCounts, SnapshotTally } from "./membership/snapshot-tally.js";
-import type { Network } from "./network/network.js";
-import { openNetwork } from "./network/open-network.js";
-import { smallCacheArgs } from "./page-files.js";
-import { type PageCounts, PageTally } from "./page-tally.js";
-import { Turns } from "./turns.js";
+} from "./faults/fault-deck.ts";
+import type { HistoryRecorder } from "./history-recorder.ts";
+import type { MembershipCounts } from "./membership/membership-counts.ts";
+import { type Demand, MembershipRun } from "./membership/membership-run.ts";
+import { smallLogArgs } from "./membership/node-settings.ts";
+import { type SnapshotCounts, SnapshotTally } from "./membership/snapshot-tally.ts";
+import type { Network } from "./network/network.ts";
+import { openNetwork } from "./network/open-network.ts";
+import { smallCacheArgs } from "./page-files.ts";
+import { type PageCounts, PageTally } from "./page-tally.ts";
+import { Turns } from "./turns.ts";
 
 export interface ChaosOptions {
   /** The root of a checkout in which the packages and this tool are built. */

@@ -3,7 +3,7 @@
  * descriptors, such as encoded commands.
  */
 import { fromJson, toBinary } from "@bufbuild/protobuf";
-import { TxnRequestSchema } from "@d-engine/proto/etcd";
+import { TxnRequestSchema } from "../../../src/wire/proto/etcd.ts";
 import { field, filled, varint } from "./shapes.mjs";
 
 /** @typedef {import("./shapes.mjs").Shape & { path: string }} Request */

@@ -12,10 +12,10 @@ import { connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { ROUTES } from "@d-engine/etcd";
-import { cliOf, freePort, NodeProcess, ROOT } from "@d-engine/harness";
-import * as own from "@d-engine/proto";
-import * as etcd from "@d-engine/proto/etcd";
+import { ROUTES } from "../../../src/etcd/index.ts";
+import * as etcd from "../../../src/wire/proto/etcd.ts";
+import * as own from "../../../src/wire/proto/index.ts";
+import { cliOf, freePort, NodeProcess, ROOT } from "../../harness/index.ts";
 import { largestRequests, storedKeys } from "./largest.mjs";
 import { binaryShapes, jsonShapes } from "./shapes.mjs";
 
@@ -32,7 +32,7 @@ const address = `127.0.0.1:${await freePort()}`;
 
 /** @returns {Generator<import("./largest.mjs").Request>} */
 function* requests() {
-  /** @type {import("@d-engine/proto").DescService[]} */
+  /** @type {import("../../../src/wire/proto/index.ts").DescService[]} */
   const services = [etcd, ...Object.values(own)]
     .flatMap((file) => Object.values(file))
     .filter((value) => value.kind === "service");

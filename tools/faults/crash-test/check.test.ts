@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { findViolations } from "./check.js";
-import { Journal, type State, type StoreView, type Verdict, type Write } from "./journal.js";
+import { findViolations } from "./check.ts";
+import { Journal, type State, type StoreView, type Verdict, type Write } from "./journal.ts";
 
 const acknowledged: Verdict = { kind: "acknowledged", changed: true };
 const refused: Verdict = { kind: "refused", reason: "x" };

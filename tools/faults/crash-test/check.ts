@@ -1,4 +1,4 @@
-import type { Journal, State, StoreView, Write } from "./journal.js";
+import type { Journal, State, StoreView, Write } from "./journal.ts";
 
 /**
  * Checks the store after a restart against its state before the killed process ran (`base`) and the

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { seed } from "../../checks/seed.js";
-import { runCrashTest } from "./run.js";
+import { seed } from "../../checks/seed.ts";
+import { runCrashTest } from "./run.ts";
 
 let folder: string;
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { option, printReport, progress, runTool } from "@d-engine/harness";
-import { runCrashTest } from "./run.js";
+import { option, printReport, progress, runTool } from "../../harness/index.ts";
+import { runCrashTest } from "./run.ts";
 
 await runTool({
   name: "crash-test",

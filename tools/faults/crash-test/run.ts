@@ -2,14 +2,14 @@ import { setMaxListeners } from "node:events";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { freePorts, NodeProcess, Prng } from "@d-engine/harness";
 import { connect, connectAdmin, type EngineClient } from "d-engine/client";
-import { AIMS, type Aim, hasUnfinishedCheckpoint, reach, reachConversion } from "./aims.js";
-import { findViolations } from "./check.js";
-import { EMPTY_STORE, Journal, type StoreView } from "./journal.js";
-import { formatOf, returnToFormat1 } from "./old-format.js";
-import { forgetLogTail } from "./sabotage.js";
-import { runWorkload } from "./workload.js";
+import { freePorts, NodeProcess, Prng } from "../../harness/index.ts";
+import { AIMS, type Aim, hasUnfinishedCheckpoint, reach, reachConversion } from "./aims.ts";
+import { findViolations } from "./check.ts";
+import { EMPTY_STORE, Journal, type StoreView } from "./journal.ts";
+import { formatOf, returnToFormat1 } from "./old-format.ts";
+import { forgetLogTail } from "./sabotage.ts";
+import { runWorkload } from "./workload.ts";
 
 export interface CrashTestOptions {
   /** Holds data and journals. Removed if the run passes. */

@@ -1,6 +1,6 @@
-import type { Prng } from "@d-engine/harness";
 import type { CallOptions, EngineClient } from "d-engine/client";
-import type { Journal, State, StoreView, Verdict, Write } from "./journal.js";
+import type { Prng } from "../../harness/index.ts";
+import type { Journal, State, StoreView, Verdict, Write } from "./journal.ts";
 
 export interface WorkloadOptions {
   readonly client: EngineClient;

@@ -1,5 +1,5 @@
 import type { DescMethod, DescService } from "@bufbuild/protobuf";
-import * as proto from "@d-engine/proto";
+import * as proto from "../../../src/wire/proto/index.ts";
 
 /** Every method of every service in the .proto files, both ours and upstream's. */
 export const EVERY_RPC: readonly DescMethod[] = Object.values(proto)

@@ -1,10 +1,10 @@
-import { Prng } from "@d-engine/harness";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../checks/thorough.js";
-import { EVERY_TARGET } from "./every-target.js";
-import { REGRESSIONS, regressionsOf } from "./regressions.js";
-import { fuzz } from "./run-target.js";
-import { checkRoundTrip, type FuzzTarget } from "./target.js";
+import { repeats } from "../../checks/thorough.ts";
+import { Prng } from "../../harness/index.ts";
+import { EVERY_TARGET } from "./every-target.ts";
+import { REGRESSIONS, regressionsOf } from "./regressions.ts";
+import { fuzz } from "./run-target.ts";
+import { checkRoundTrip, type FuzzTarget } from "./target.ts";
 
 const named = EVERY_TARGET.map((target) => ({ name: target.name, target }));
 

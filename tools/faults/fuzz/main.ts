@@ -1,8 +1,8 @@
-import { option, progress, runTool, UsageError } from "@d-engine/harness";
-import { EVERY_TARGET } from "./every-target.js";
-import { regressionsOf } from "./regressions.js";
-import { execute, fuzz } from "./run-target.js";
-import type { FuzzTarget } from "./target.js";
+import { option, progress, runTool, UsageError } from "../../harness/index.ts";
+import { EVERY_TARGET } from "./every-target.ts";
+import { regressionsOf } from "./regressions.ts";
+import { execute, fuzz } from "./run-target.ts";
+import type { FuzzTarget } from "./target.ts";
 
 /** Resolves to the number of findings. */
 async function fuzzOne(target: FuzzTarget, seed: number, seconds: number): Promise<number> {

@@ -1,4 +1,8 @@
-import type { FileHandle, FileSystem, OpenFileOptions } from "@d-engine/storage/internal";
+import type {
+  FileHandle,
+  FileSystem,
+  OpenFileOptions,
+} from "../../../src/store/storage/file-system.ts";
 
 /** An in-memory file system that never fails or loses data. */
 export class MemoryFiles implements FileSystem {

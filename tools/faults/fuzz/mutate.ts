@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/harness";
+import type { Prng } from "../../harness/index.ts";
 
 /** The maximum size of a mutated input. */
 const bytesMax = 64 * 1024;

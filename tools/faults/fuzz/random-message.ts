@@ -1,6 +1,6 @@
 import { create, type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import { reflect } from "@bufbuild/protobuf/reflect";
-import type { Prng } from "@d-engine/harness";
+import type { Prng } from "../../harness/index.ts";
 
 const depthMax = 3;
 

@@ -1,6 +1,6 @@
-import { Prng } from "@d-engine/harness";
-import { mutated } from "./mutate.js";
-import { type FuzzTarget, RoundTripError } from "./target.js";
+import { Prng } from "../../harness/index.ts";
+import { mutated } from "./mutate.ts";
+import { type FuzzTarget, RoundTripError } from "./target.ts";
 
 /** An input that a decoder mishandled. */
 export interface Finding {

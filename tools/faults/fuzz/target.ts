@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Prng } from "@d-engine/harness";
+import type { Prng } from "../../harness/index.ts";
 
 /** A decoder to fuzz, and its rules for acceptable behavior. */
 export interface FuzzTarget {

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { CHECKS } from "./checks.js";
-import { HAS_SPIN, Verifier } from "./verifier.js";
+import { CHECKS } from "./checks.ts";
+import { HAS_SPIN, Verifier } from "./verifier.ts";
 
 describe.concurrent("the model of data directories", { timeout: 300_000 }, () => {
   let verifier: Verifier;

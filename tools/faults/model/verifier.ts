@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { PROPERTIES, type Property, type Settings } from "./checks.js";
+import { PROPERTIES, type Property, type Settings } from "./checks.ts";
 
 const run = promisify(execFile);
 

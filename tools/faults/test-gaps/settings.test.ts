@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import config from "../../../vitest.config.js";
-import { readText } from "../../checks/tidy/checkout.js";
-import { findLockGaps, findRegistryHosts } from "../../checks/tidy/text-rules.js";
+import config from "../../../vitest.config.ts";
+import { readText } from "../../checks/tidy/checkout.ts";
+import { findLockGaps, findRegistryHosts } from "../../checks/tidy/text-rules.ts";
 import { narrowConfig } from "./narrow-config.mjs";
 import { UNIT_PROJECT } from "./selection.mjs";
 

@@ -1,18 +1,17 @@
 /* Turns the record of a BullMQ job into the shapes that d-engine's own queues use. */
-import { processOf } from "@d-engine/coordination/internal";
-import type { AttemptInfo, JobError } from "@d-engine/jobs";
-import {
-  type InspectedJob,
-  type InspectedState,
-  isMarkedBackoff,
-  numberAt,
-  type ScannedJob,
-} from "@d-engine/jobs/internal";
+
 import type { JobsOptions } from "bullmq";
-import type { JobRecord } from "../jobs/job-record.js";
-import { RESULT_DROPPED } from "../jobs/transitions.js";
-import { listedName } from "../queue-keys.js";
-import { parsed } from "../store/reads.js";
+import { processOf } from "../../../coordination/ownership/process-label.ts";
+import type { AttemptInfo } from "../../../jobs/api/inspection-types.ts";
+import type { JobError } from "../../../jobs/api/job-types.ts";
+import { isMarkedBackoff } from "../../../jobs/core/delay-mark.ts";
+import { numberAt } from "../../../jobs/core/sortable.ts";
+import type { InspectedJob, InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
+import type { ScannedJob } from "../../../jobs/inspect/scan/job-source.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { RESULT_DROPPED } from "../jobs/transitions.ts";
+import { listedName } from "../queue-keys.ts";
+import { parsed } from "../store/reads.ts";
 
 const failedAttemptsMax = 10;
 

@@ -1,10 +1,10 @@
 import { once } from "node:events";
-import { EngineError } from "@d-engine/core";
 import { Queue, QueueEvents } from "bullmq";
 import { describe, expect, it } from "vitest";
-import { StoreClient } from "../../../../console/src/store/store-client.js";
-import { bullmqBed, emitted, moveDate } from "../../../test/bullmq-bed.js";
-import { inspectQueue, type QueueInspector } from "../index.js";
+import { bullmqBed, emitted, moveDate } from "../../../../test/adapters/bullmq-bed.ts";
+import { EngineError } from "../../../base/errors.ts";
+import { StoreClient } from "../../../console/store/store-client.ts";
+import { inspectQueue, type QueueInspector } from "../index.ts";
 
 const connection = {};
 const forever = () => new Promise<never>(() => undefined);

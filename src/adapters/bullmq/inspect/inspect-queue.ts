@@ -1,25 +1,27 @@
-import type { EngineClient } from "@d-engine/client";
-import { checkOf, declareCall, isOneOf } from "@d-engine/client/internal";
-import { isClient, waits, withClient } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import { checkOf, isOneOf } from "../../../client/api/arguments/checks.ts";
+import { declareCall } from "../../../client/api/arguments/declare-call.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { waits, withClient } from "../../../coordination/promised/with-client.ts";
+import { isClient } from "../../../coordination/recipe-checks.ts";
+import { isListOptions } from "../../../jobs/api/argument-checks.ts";
 import {
   checkFailures,
   checkListFilter,
   declareSearch,
-  groupFailures,
-  isListOptions,
-  type QueueInspector,
-  readHistory,
-  searchJobs,
   selectionOf,
-} from "@d-engine/jobs/internal";
-import { historySourceOf } from "../history-source.js";
-import { DEFAULT_PREFIX, listedName, QueueKeys } from "../queue-keys.js";
-import { QueueReader } from "./queue-reader.js";
-import { inspectJob, listJobs, loadPage } from "./read-jobs.js";
-import { readStatus, STATES } from "./read-status.js";
-import { Repairs } from "./repairs.js";
-import { sourceOf } from "./source-of.js";
+} from "../../../jobs/api/selection-checks.ts";
+import { readHistory } from "../../../jobs/history/read-history.ts";
+import type { QueueInspector } from "../../../jobs/inspect/queue-inspector.ts";
+import { groupFailures } from "../../../jobs/inspect/scan/group-failures.ts";
+import { searchJobs } from "../../../jobs/inspect/scan/search-jobs.ts";
+import { historySourceOf } from "../history-source.ts";
+import { DEFAULT_PREFIX, listedName, QueueKeys } from "../queue-keys.ts";
+import { QueueReader } from "./queue-reader.ts";
+import { inspectJob, listJobs, loadPage } from "./read-jobs.ts";
+import { readStatus, STATES } from "./read-status.ts";
+import { Repairs } from "./repairs.ts";
+import { sourceOf } from "./source-of.ts";
 
 const isName = checkOf("a string that is not empty", (value) => {
   return typeof value === "string" && value !== "";

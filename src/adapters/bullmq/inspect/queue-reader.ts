@@ -1,16 +1,13 @@
-import type {
-  CallOptions,
-  EngineClient,
-  KeyRange,
-  KeySelection,
-  RangeOptions,
-} from "@d-engine/client";
-import { AbstractKvClient } from "@d-engine/client/internal";
-import { programDateMsOf } from "@d-engine/coordination/internal";
-import type { Clock } from "@d-engine/core";
-import type { InspectedState } from "@d-engine/jobs/internal";
-import type { QueueKeys } from "../queue-keys.js";
-import { textOf } from "../store/cache.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { CallOptions } from "../../../client/api/client-types.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import type { KeyRange, RangeOptions } from "../../../client/api/kv/range.ts";
+import { programDateMsOf } from "../../../coordination/internal/test-date.ts";
+import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import { textOf } from "../store/cache.ts";
 
 /** A job can take 2 MiB, and its index key does not say how much, so only a few are read at once. */
 export const JOBS_PER_READ = 8;

@@ -1,13 +1,13 @@
-import { isEngineError } from "@d-engine/core";
-import type { ChildInfo, StepInfo } from "@d-engine/jobs";
-import type { ChildList } from "../jobs/children.js";
-import { type JobName, readChildIds, splitJobKey } from "../jobs/job-key.js";
-import type { JobRecord } from "../jobs/job-record.js";
-import { listedName, QueueKeys } from "../queue-keys.js";
-import { entriesOf } from "../store/cache.js";
-import { parsed } from "../store/reads.js";
-import { lastErrorOf } from "./describe-job.js";
-import { JOBS_PER_READ, type QueueReader } from "./queue-reader.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { ChildInfo, StepInfo } from "../../../jobs/api/inspection-types.ts";
+import type { ChildList } from "../jobs/children.ts";
+import { type JobName, readChildIds, splitJobKey } from "../jobs/job-key.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { listedName, QueueKeys } from "../queue-keys.ts";
+import { entriesOf } from "../store/cache.ts";
+import { parsed } from "../store/reads.ts";
+import { lastErrorOf } from "./describe-job.ts";
+import { JOBS_PER_READ, type QueueReader } from "./queue-reader.ts";
 
 /** A child as its parent lists it. */
 interface Listed {

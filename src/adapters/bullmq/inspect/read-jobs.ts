@@ -1,4 +1,9 @@
-import type { JobReason, ListOptions } from "@d-engine/jobs";
+import type { JobReason, ListOptions } from "../../../jobs/api/job-types.ts";
+import type {
+  InspectedDetails,
+  InspectedJob,
+  InspectedState,
+} from "../../../jobs/inspect/queue-inspector.ts";
 import {
   type Capacity,
   capacityReason,
@@ -6,23 +11,20 @@ import {
   delayReason,
   failedChildReason,
   failedReason,
-  type InspectedDetails,
-  type InspectedJob,
-  type InspectedState,
   lostWorkerReason,
-  type Matches,
   overdueReason,
-  selectJobs,
-} from "@d-engine/jobs/internal";
-import { dataMissing } from "../errors.js";
-import type { JobRecord } from "../jobs/job-record.js";
-import { logKey } from "../jobs/logs.js";
-import { entriesOf } from "../store/cache.js";
-import { attemptsOf, describeJob, isBackingOff } from "./describe-job.js";
-import { JOBS_PER_READ, PAGE_BYTES_MAX, type QueueReader } from "./queue-reader.js";
-import { readChildren } from "./read-children.js";
-import { readCapacity } from "./read-status.js";
-import { sourceOf } from "./source-of.js";
+} from "../../../jobs/inspect/reasons.ts";
+import type { Matches } from "../../../jobs/inspect/scan/job-source.ts";
+import { selectJobs } from "../../../jobs/inspect/scan/scan-records.ts";
+import { dataMissing } from "../errors.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { logKey } from "../jobs/logs.ts";
+import { entriesOf } from "../store/cache.ts";
+import { attemptsOf, describeJob, isBackingOff } from "./describe-job.ts";
+import { JOBS_PER_READ, PAGE_BYTES_MAX, type QueueReader } from "./queue-reader.ts";
+import { readChildren } from "./read-children.ts";
+import { readCapacity } from "./read-status.ts";
+import { sourceOf } from "./source-of.ts";
 
 interface Found {
   readonly job: InspectedJob;

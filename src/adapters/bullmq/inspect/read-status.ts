@@ -1,19 +1,17 @@
-import type { JobReason, QueueStatus, WorkerInfo } from "@d-engine/jobs";
-import {
-  type Capacity,
-  capacityReason,
-  countBackingOff,
-  type InspectedState,
-  numberAt,
-  readWorkers,
-} from "@d-engine/jobs/internal";
-import type { JobRecord } from "../jobs/job-record.js";
-import { isReversed, laneOf, readySince } from "../jobs/ready-position.js";
-import { type Meta, type RateWindow, rateOf } from "../queue-meta.js";
-import { endOf, entriesOf } from "../store/cache.js";
-import { parsed } from "../store/reads.js";
-import type { QueueReader } from "./queue-reader.js";
-import { sourceOf } from "./source-of.js";
+import type { QueueStatus, WorkerInfo } from "../../../jobs/api/inspection-types.ts";
+import type { JobReason } from "../../../jobs/api/job-types.ts";
+import { numberAt } from "../../../jobs/core/sortable.ts";
+import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
+import { readWorkers } from "../../../jobs/inspect/read-workers.ts";
+import { type Capacity, capacityReason } from "../../../jobs/inspect/reasons.ts";
+import { countBackingOff } from "../../../jobs/inspect/scan/count-backing-off.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { isReversed, laneOf, readySince } from "../jobs/ready-position.ts";
+import { type Meta, type RateWindow, rateOf } from "../queue-meta.ts";
+import { endOf, entriesOf } from "../store/cache.ts";
+import { parsed } from "../store/reads.ts";
+import type { QueueReader } from "./queue-reader.ts";
+import { sourceOf } from "./source-of.ts";
 
 export const STATES = [
   "waiting",

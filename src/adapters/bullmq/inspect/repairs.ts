@@ -1,19 +1,21 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { RetryAllOptions, RunAllNowOptions } from "@d-engine/jobs";
-import { type InspectedState, isMarkedBackoff, kindOf } from "@d-engine/jobs/internal";
 import type { JobsOptions } from "bullmq";
-import { isJobElsewhere } from "../errors.js";
-import { emit } from "../events.js";
-import { isUpcoming, purge } from "../jobs/remove.js";
-import { StoredJob } from "../jobs/stored-job.js";
-import { promote, reprocess } from "../jobs/transitions.js";
-import { listedName, type QueueKeys } from "../queue-keys.js";
-import { setPaused } from "../queue-meta.js";
-import { removeFamily } from "../remove-family.js";
-import { type Batcher, batcherOf } from "../store/batcher.js";
-import { endOf, entriesOf, textOf } from "../store/cache.js";
-import { currentFailures, isBackingOff } from "./describe-job.js";
-import type { QueueReader } from "./queue-reader.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { RetryAllOptions, RunAllNowOptions } from "../../../jobs/api/failure-types.ts";
+import { isMarkedBackoff } from "../../../jobs/core/delay-mark.ts";
+import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
+import { kindOf } from "../../../jobs/inspect/scan/failure-kind.ts";
+import { isJobElsewhere } from "../errors.ts";
+import { emit } from "../events.ts";
+import { isUpcoming, purge } from "../jobs/remove.ts";
+import { StoredJob } from "../jobs/stored-job.ts";
+import { promote, reprocess } from "../jobs/transitions.ts";
+import { listedName, type QueueKeys } from "../queue-keys.ts";
+import { setPaused } from "../queue-meta.ts";
+import { removeFamily } from "../remove-family.ts";
+import { type Batcher, batcherOf } from "../store/batcher.ts";
+import { endOf, entriesOf, textOf } from "../store/cache.ts";
+import { currentFailures, isBackingOff } from "./describe-job.ts";
+import type { QueueReader } from "./queue-reader.ts";
 
 const jobsPerStep = 250;
 

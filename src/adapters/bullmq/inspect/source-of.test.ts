@@ -1,6 +1,6 @@
 import { DelayedError } from "bullmq";
 import { describe, expect, it } from "vitest";
-import { bullmqBed, emitted } from "../../../test/bullmq-bed.js";
+import { bullmqBed, emitted } from "../../../../test/adapters/bullmq-bed.ts";
 
 const hourMs = 3_600_000;
 const retried = { attempts: 3, backoff: hourMs };

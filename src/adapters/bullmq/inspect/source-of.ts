@@ -1,9 +1,10 @@
-import { EngineError } from "@d-engine/core";
-import type { InspectedState, JobSource, ScannedJob } from "@d-engine/jobs/internal";
-import type { JobRecord } from "../jobs/job-record.js";
-import { endOf, entriesOf, textOf } from "../store/cache.js";
-import { currentFailures, inspectedState, isBackingOff } from "./describe-job.js";
-import { JOBS_PER_READ, PAGE_BYTES_MAX, type QueueReader } from "./queue-reader.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
+import type { JobSource, ScannedJob } from "../../../jobs/inspect/scan/job-source.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { endOf, entriesOf, textOf } from "../store/cache.ts";
+import { currentFailures, inspectedState, isBackingOff } from "./describe-job.ts";
+import { JOBS_PER_READ, PAGE_BYTES_MAX, type QueueReader } from "./queue-reader.ts";
 
 /** Lets the scans of d-engine's own queues read a BullMQ queue. */
 export function sourceOf(reader: QueueReader): JobSource {

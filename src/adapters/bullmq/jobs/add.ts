@@ -1,13 +1,13 @@
 import type { IQueueBackend, JobJson, JobsOptions, ParentKeyOpts } from "bullmq";
-import { refusals } from "../errors.js";
-import { numberOf } from "../numbers.js";
-import { type QueueKeys, sortKey } from "../queue-keys.js";
-import type { Draft } from "../store/draft.js";
-import { addChild, releaseIfDone } from "./children.js";
-import { type Addition, deduplicate } from "./deduplication.js";
-import { nextId } from "./job-ids.js";
-import { type NewJob, parentKeyOf } from "./job-record.js";
-import { queueNamed, StoredJob } from "./stored-job.js";
+import { refusals } from "../errors.ts";
+import { numberOf } from "../numbers.ts";
+import { type QueueKeys, sortKey } from "../queue-keys.ts";
+import type { Draft } from "../store/draft.ts";
+import { addChild, releaseIfDone } from "./children.ts";
+import { type Addition, deduplicate } from "./deduplication.ts";
+import { nextId } from "./job-ids.ts";
+import { type NewJob, parentKeyOf } from "./job-record.ts";
+import { queueNamed, StoredJob } from "./stored-job.ts";
 
 /** A job as the application passed it, checked and copied. */
 export interface Request extends Omit<Addition, "id"> {

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { testEngine } from "../../../../jobs/test/engine-bed.js";
-import { QueueKeys } from "../queue-keys.js";
-import { batcherOf } from "../store/batcher.js";
-import { create, fieldsOf } from "./add.js";
-import { StoredJob } from "./stored-job.js";
+import { testEngine } from "../../../../test/jobs/engine-bed.ts";
+import { QueueKeys } from "../queue-keys.ts";
+import { batcherOf } from "../store/batcher.ts";
+import { create, fieldsOf } from "./add.ts";
+import { StoredJob } from "./stored-job.ts";
 
 const queue = new QueueKeys("bull:mails");
 const bugs: Record<string, (job: StoredJob) => void> = {

@@ -1,5 +1,5 @@
-import { InvariantViolation } from "@d-engine/core";
-import type { StoredJob } from "./stored-job.js";
+import { InvariantViolation } from "../../../base/invariant.ts";
+import type { StoredJob } from "./stored-job.ts";
 
 /**
  * Asserts what a job must satisfy when its draft is committed. Until then it may be between two states,

@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
-import { escaped } from "../queue-keys.js";
-import { childIdKey, isAmbiguous, splitJobKey } from "./job-key.js";
-import { StoredJob } from "./stored-job.js";
+import { EngineError } from "../../../base/errors.ts";
+import { escaped } from "../queue-keys.ts";
+import { childIdKey, isAmbiguous, splitJobKey } from "./job-key.ts";
+import { StoredJob } from "./stored-job.ts";
 
 /** The lists in which a parent keeps its children, by BullMQ's names for them. */
 export const CHILD_LISTS = ["processed", "unprocessed", "ignored", "failed"] as const;

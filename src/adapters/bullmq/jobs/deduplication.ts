@@ -1,9 +1,9 @@
 import type { DeduplicationOptions } from "bullmq";
-import { numberOf } from "../numbers.js";
-import type { QueueKeys } from "../queue-keys.js";
-import type { Draft } from "../store/draft.js";
-import type { NewJob } from "./job-record.js";
-import { StoredJob } from "./stored-job.js";
+import { numberOf } from "../numbers.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import type { Draft } from "../store/draft.ts";
+import type { NewJob } from "./job-record.ts";
+import { StoredJob } from "./stored-job.ts";
 
 /** The job that holds a deduplication id, until it finishes or until a Unix time. */
 interface Holder {

@@ -1,6 +1,6 @@
-import { LEAN_CHARS_MAX } from "@d-engine/jobs/internal";
-import type { Draft } from "../store/draft.js";
-import type { JobRecord } from "./job-record.js";
+import { LEAN_CHARS_MAX } from "../../../jobs/core/reserve.ts";
+import type { Draft } from "../store/draft.ts";
+import type { JobRecord } from "./job-record.ts";
 
 /** What BullMQ records about a failed attempt. */
 export type Failure = Pick<JobRecord, "failedReason" | "stacktrace">;

@@ -1,5 +1,5 @@
-import type { QueueKeys } from "../queue-keys.js";
-import type { Draft } from "../store/draft.js";
+import type { QueueKeys } from "../queue-keys.ts";
+import type { Draft } from "../store/draft.ts";
 
 /** Ids that this client has reserved: those after `last`, up to `end`. */
 interface Block {

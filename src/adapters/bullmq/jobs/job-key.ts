@@ -1,4 +1,4 @@
-import { escaped, splitLast } from "../queue-keys.js";
+import { escaped, splitLast } from "../queue-keys.ts";
 
 // BullMQ's key for a job is `PREFIX:NAME:ID`. Both the prefix and the id may contain colons, so the
 // key alone does not say where the id starts. A parent therefore stores such ids of its children.

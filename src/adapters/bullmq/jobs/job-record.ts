@@ -1,6 +1,6 @@
-import { sortable } from "@d-engine/jobs/internal";
 import type { JobJson, JobState, ParentKeys } from "bullmq";
-import type { Index } from "../queue-keys.js";
+import { sortable } from "../../../jobs/core/sortable.ts";
+import type { Index } from "../queue-keys.ts";
 
 /** A worker's claim to an active job. */
 export interface Lock {

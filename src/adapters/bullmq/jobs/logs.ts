@@ -1,5 +1,5 @@
-import { sortable } from "@d-engine/jobs/internal";
-import type { StoredJob } from "./stored-job.js";
+import { sortable } from "../../../jobs/core/sortable.ts";
+import type { StoredJob } from "./stored-job.ts";
 
 /** Returns the key of log line `line`, given the prefix of the job's extra keys. */
 export function logKey(extra: string, line: number): string {

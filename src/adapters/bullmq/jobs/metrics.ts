@@ -1,5 +1,5 @@
-import type { QueueKeys } from "../queue-keys.js";
-import type { Draft } from "../store/draft.js";
+import type { QueueKeys } from "../queue-keys.ts";
+import type { Draft } from "../store/draft.ts";
 
 /** When the last data point was recorded, and the total at that time. */
 interface Mark {

@@ -5,8 +5,8 @@
  *
  * As in Redis, jobs at the front of a priority above 0 are sorted by id. Their ages are then estimates.
  */
-import { numberAt, sortable } from "@d-engine/jobs/internal";
-import { sortKey } from "../queue-keys.js";
+import { numberAt, sortable } from "../../../jobs/core/sortable.ts";
+import { sortKey } from "../queue-keys.ts";
 
 const digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 const idBytesMax = 64;

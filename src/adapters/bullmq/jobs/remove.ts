@@ -1,4 +1,4 @@
-import { refusals } from "../errors.js";
+import { refusals } from "../errors.ts";
 import {
   CHILD_LISTS,
   childrenOf,
@@ -6,10 +6,10 @@ import {
   familyTooLarge,
   hasChildren,
   removeChild,
-} from "./children.js";
-import { releaseOnRemoval } from "./deduplication.js";
-import { stateOf } from "./job-record.js";
-import type { StoredJob } from "./stored-job.js";
+} from "./children.ts";
+import { releaseOnRemoval } from "./deduplication.ts";
+import { stateOf } from "./job-record.ts";
+import type { StoredJob } from "./stored-job.ts";
 
 /** The part of a scheduler's record that identifies its upcoming job. */
 interface Upcoming {

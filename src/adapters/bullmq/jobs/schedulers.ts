@@ -1,14 +1,14 @@
 import type { JobsOptions, RepeatableOptions } from "bullmq";
-import { refusals } from "../errors.js";
-import { numberOf } from "../numbers.js";
-import type { QueueKeys } from "../queue-keys.js";
-import { metaOf } from "../queue-meta.js";
-import type { Draft } from "../store/draft.js";
-import { create, fieldsOf } from "./add.js";
-import { nextId } from "./job-ids.js";
-import { stateOf } from "./job-record.js";
-import { iterationId, purge } from "./remove.js";
-import { StoredJob } from "./stored-job.js";
+import { refusals } from "../errors.ts";
+import { numberOf } from "../numbers.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import { metaOf } from "../queue-meta.ts";
+import type { Draft } from "../store/draft.ts";
+import { create, fieldsOf } from "./add.ts";
+import { nextId } from "./job-ids.ts";
+import { stateOf } from "./job-record.ts";
+import { iterationId, purge } from "./remove.ts";
+import { StoredJob } from "./stored-job.ts";
 
 /** A job scheduler: when its upcoming job is due, and the fields that BullMQ reads, as text. */
 export interface SchedulerRecord {

@@ -1,16 +1,17 @@
-import { dateMsOf } from "@d-engine/coordination/internal";
-import { delayMark, WORKERS } from "@d-engine/jobs/internal";
-import { refusals } from "../errors.js";
-import { emit, wake } from "../events.js";
-import { numberOf } from "../numbers.js";
-import { escaped, type Index, QueueKeys, sortKey } from "../queue-keys.js";
-import { metaOf } from "../queue-meta.js";
-import { endOf } from "../store/cache.js";
-import type { Draft } from "../store/draft.js";
-import { checkAtCommit } from "./check-job.js";
-import type { JobName } from "./job-key.js";
-import type { JobRecord } from "./job-record.js";
-import { readyPosition } from "./ready-position.js";
+import { dateMsOf } from "../../../coordination/recipe-ports.ts";
+import { delayMark } from "../../../jobs/core/delay-mark.ts";
+import { WORKERS } from "../../../jobs/core/presence.ts";
+import { refusals } from "../errors.ts";
+import { emit, wake } from "../events.ts";
+import { numberOf } from "../numbers.ts";
+import { escaped, type Index, QueueKeys, sortKey } from "../queue-keys.ts";
+import { metaOf } from "../queue-meta.ts";
+import { endOf } from "../store/cache.ts";
+import type { Draft } from "../store/draft.ts";
+import { checkAtCommit } from "./check-job.ts";
+import type { JobName } from "./job-key.ts";
+import type { JobRecord } from "./job-record.ts";
+import { readyPosition } from "./ready-position.ts";
 
 /** A job as a draft sees it. Keeps the record and the index in step. */
 export class StoredJob {

@@ -1,16 +1,16 @@
-import { isFull } from "@d-engine/client/internal";
-import { LEAN_CHARS_MAX } from "@d-engine/jobs/internal";
 import type { RetryOptions } from "bullmq";
-import { refusals, resultRefused } from "../errors.js";
-import { rateWindowOf } from "../queue-meta.js";
-import { create } from "./add.js";
-import { hasChild, hasChildren, reportCompletion, reportFailure, reportRetry } from "./children.js";
-import { releaseOnFinish } from "./deduplication.js";
-import { type Failure, fitted, shortened } from "./failure.js";
-import { nextId } from "./job-ids.js";
-import { possibleNames } from "./job-key.js";
-import { detach, expire } from "./remove.js";
-import { StoredJob } from "./stored-job.js";
+import { isFull } from "../../../client/api/retry.ts";
+import { LEAN_CHARS_MAX } from "../../../jobs/core/reserve.ts";
+import { refusals, resultRefused } from "../errors.ts";
+import { rateWindowOf } from "../queue-meta.ts";
+import { create } from "./add.ts";
+import { hasChild, hasChildren, reportCompletion, reportFailure, reportRetry } from "./children.ts";
+import { releaseOnFinish } from "./deduplication.ts";
+import { type Failure, fitted, shortened } from "./failure.ts";
+import { nextId } from "./job-ids.ts";
+import { possibleNames } from "./job-key.ts";
+import { detach, expire } from "./remove.ts";
+import { StoredJob } from "./stored-job.ts";
 
 /** With this token, BullMQ neither takes nor checks a lock. */
 export const NO_TOKEN = "0";

@@ -1,19 +1,21 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient, isFull, systemClock } from "@d-engine/client/internal";
-import {
-  gateOf,
-  internalsOf,
-  isPassing,
-  runningOn,
-  spread,
-  Turn,
-} from "@d-engine/coordination/internal";
-import { type Clock, EngineError, invariant, isEngineError, sleep } from "@d-engine/core";
-import { usingReserve } from "@d-engine/jobs/internal";
-import type { QueueKeys } from "../queue-keys.js";
-import { Cache, type Read, rangeOf } from "./cache.js";
-import { commit, isTooLarge } from "./commit.js";
-import { type Attempt, Draft } from "./draft.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import { isFull } from "../../../client/api/retry.ts";
+import { systemClock } from "../../../client/api/system-clock.ts";
+import { isPassing } from "../../../coordination/internal/passing-errors.ts";
+import { spread } from "../../../coordination/internal/retry-backoff.ts";
+import { gateOf } from "../../../coordination/promised/start-gate.ts";
+import { internalsOf, runningOn } from "../../../coordination/recipe-ports.ts";
+import { Turn } from "../../../coordination/transact/turn.ts";
+import { usingReserve } from "../../../jobs/core/reserve.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import { Cache, type Read, rangeOf } from "./cache.ts";
+import { commit, isTooLarge } from "./commit.ts";
+import { type Attempt, Draft } from "./draft.ts";
 
 /** An atomic operation. It may run several times, so it must change nothing but the draft. */
 export type Operation<T> = (draft: Draft) => T;

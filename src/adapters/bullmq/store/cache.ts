@@ -1,5 +1,5 @@
-import type { KeyRange, KeySelection } from "@d-engine/client";
-import type { RangeShape } from "@d-engine/client/internal";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import type { KeyRange, RangeShape } from "../../../client/api/kv/range.ts";
 
 /** A key and its value, as text. */
 export interface Entry {

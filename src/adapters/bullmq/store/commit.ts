@@ -1,12 +1,20 @@
-import type { EngineClient, KeyRange, TxnCondition, TxnResult, TxnStep } from "@d-engine/client";
-import { hasEntries, isFull, txnParts } from "@d-engine/client/internal";
-import type { Turn } from "@d-engine/coordination/internal";
-import { type EngineError, isEngineError } from "@d-engine/core";
-import { sessionOf } from "@d-engine/jobs/internal";
-import { removeSpan } from "../../remove-all.js";
-import { warnAbout } from "../warn-about.js";
-import { nameOf, rangeOf, textOf } from "./cache.js";
-import type { Draft, Write } from "./draft.js";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { KeyRange } from "../../../client/api/kv/range.ts";
+import type { TxnResult } from "../../../client/api/kv/txn.ts";
+import {
+  hasEntries,
+  type TxnCondition,
+  type TxnStep,
+  txnParts,
+} from "../../../client/api/kv/txn-steps.ts";
+import { isFull } from "../../../client/api/retry.ts";
+import type { Turn } from "../../../coordination/transact/turn.ts";
+import { sessionOf } from "../../../jobs/core/queue-session.ts";
+import { removeSpan } from "../../remove-all.ts";
+import { warnAbout } from "../warn-about.ts";
+import { nameOf, rangeOf, textOf } from "./cache.ts";
+import type { Draft, Write } from "./draft.ts";
 
 /**
  * Commits a draft exactly once and updates the cache. Resolves to `false` after a conflict. Ranges with

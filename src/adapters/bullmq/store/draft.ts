@@ -1,8 +1,9 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import type { Clock, EngineError } from "@d-engine/core";
-import { newOrder } from "@d-engine/jobs/internal";
-import { type Cache, type Entry, endOf, type Fact, nameOf, parsedOf, type Read } from "./cache.js";
-import type { Store } from "./reads.js";
+import type { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { TxnCondition, TxnStep } from "../../../client/api/kv/txn-steps.ts";
+import { newOrder } from "../../../jobs/core/sortable.ts";
+import { type Cache, type Entry, endOf, type Fact, nameOf, parsedOf, type Read } from "./cache.ts";
+import type { Store } from "./reads.ts";
 
 /** A put of text, or of a value that becomes JSON at the commit. `undefined` is a delete. */
 export type Write =

@@ -1,7 +1,10 @@
-import type { EngineClient, KeyRange, KeySelection, RangeOptions, TxnStep } from "@d-engine/client";
-import type { Clock } from "@d-engine/core";
-import { numberOf } from "../numbers.js";
-import { type Cache, type Entry, entriesOf, textOf } from "./cache.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import type { KeyRange, RangeOptions } from "../../../client/api/kv/range.ts";
+import type { TxnStep } from "../../../client/api/kv/txn-steps.ts";
+import { numberOf } from "../numbers.ts";
+import { type Cache, type Entry, entriesOf, textOf } from "./cache.ts";
 
 // Reads that bypass the cache. Each first waits for the writes that its client has submitted.
 

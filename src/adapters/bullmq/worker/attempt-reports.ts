@@ -1,8 +1,9 @@
-import { type HistoryRecorder, QueueLog } from "@d-engine/jobs/internal";
-import type { Failure } from "../jobs/failure.js";
-import type { JobRecord } from "../jobs/job-record.js";
-import { listedName, type QueueKeys } from "../queue-keys.js";
-import type { Batcher } from "../store/batcher.js";
+import { QueueLog } from "../../../jobs/core/queue-log.ts";
+import type { HistoryRecorder } from "../../../jobs/history/history-recorder.ts";
+import type { Failure } from "../jobs/failure.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { listedName, type QueueKeys } from "../queue-keys.ts";
+import type { Batcher } from "../store/batcher.ts";
 
 /** A run whose end the store has confirmed. */
 export interface EndedRun {

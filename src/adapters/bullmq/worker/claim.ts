@@ -1,15 +1,16 @@
-import { invariant } from "@d-engine/core";
-import { type Membership, numberAt } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
-import type { JobRecord } from "../jobs/job-record.js";
-import { readySince } from "../jobs/ready-position.js";
-import { StoredJob } from "../jobs/stored-job.js";
-import { NO_TOKEN, promote } from "../jobs/transitions.js";
-import { type QueueKeys, sortKey } from "../queue-keys.js";
-import { hasLimits, isMaxed, metaOf, rateDelayOf, rateWindowOf } from "../queue-meta.js";
-import type { Draft, Fetched } from "../store/draft.js";
-import { type Demand, pickJob } from "./job-picker.js";
-import type { LockTerms } from "./lock-terms.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { Membership } from "../../../jobs/core/presence.ts";
+import { numberAt } from "../../../jobs/core/sortable.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { readySince } from "../jobs/ready-position.ts";
+import { StoredJob } from "../jobs/stored-job.ts";
+import { NO_TOKEN, promote } from "../jobs/transitions.ts";
+import { type QueueKeys, sortKey } from "../queue-keys.ts";
+import { hasLimits, isMaxed, metaOf, rateDelayOf, rateWindowOf } from "../queue-meta.ts";
+import type { Draft, Fetched } from "../store/draft.ts";
+import { type Demand, pickJob } from "./job-picker.ts";
+import type { LockTerms } from "./lock-terms.ts";
 
 /** The outcome of asking for the next job. */
 export type Claim =

@@ -1,32 +1,31 @@
-import { RELEASE_TIMEOUT_MS } from "@d-engine/client/internal";
-import {
-  CopyGroup,
-  isPassing,
-  PartHealth,
-  registerCopy,
-  runningOn,
-  scopeOf,
-  settlesWithin,
-} from "@d-engine/coordination/internal";
-import { EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { HistoryRecorder, Presence } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
-import { cardOf, listClient } from "../clients.js";
-import { connectionClosed, isLockGone } from "../errors.js";
-import { historySourceOf } from "../history-source.js";
-import { StoredJob } from "../jobs/stored-job.js";
-import { endGrace, giveBack, NO_TOKEN } from "../jobs/transitions.js";
-import { listedName, type QueueKeys } from "../queue-keys.js";
-import type { Batcher } from "../store/batcher.js";
-import type { Draft } from "../store/draft.js";
-import { readEntries } from "../store/reads.js";
-import { warnAbout } from "../warn-about.js";
-import { AttemptReports } from "./attempt-reports.js";
-import { type Claim, claim, LATER } from "./claim.js";
-import { type Ending, Exchanger } from "./exchanger.js";
-import { type HeldJob, HeldJobs } from "./held-jobs.js";
-import { type LockTerms, lockTermsOf } from "./lock-terms.js";
-import { recoverStalled } from "./stalled.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { RELEASE_TIMEOUT_MS } from "../../../client/api/kv/release.ts";
+import { CopyGroup } from "../../../coordination/internal/copy-group.ts";
+import { PartHealth } from "../../../coordination/internal/part-health.ts";
+import { isPassing } from "../../../coordination/internal/passing-errors.ts";
+import { registerCopy } from "../../../coordination/internal/running-copies.ts";
+import { settlesWithin } from "../../../coordination/internal/waiting.ts";
+import { runningOn, scopeOf } from "../../../coordination/recipe-ports.ts";
+import { Presence } from "../../../jobs/core/presence.ts";
+import { HistoryRecorder } from "../../../jobs/history/history-recorder.ts";
+import { cardOf, listClient } from "../clients.ts";
+import { connectionClosed, isLockGone } from "../errors.ts";
+import { historySourceOf } from "../history-source.ts";
+import { StoredJob } from "../jobs/stored-job.ts";
+import { endGrace, giveBack, NO_TOKEN } from "../jobs/transitions.ts";
+import { listedName, type QueueKeys } from "../queue-keys.ts";
+import type { Batcher } from "../store/batcher.ts";
+import type { Draft } from "../store/draft.ts";
+import { readEntries } from "../store/reads.ts";
+import { warnAbout } from "../warn-about.ts";
+import { AttemptReports } from "./attempt-reports.ts";
+import { type Claim, claim, LATER } from "./claim.ts";
+import { type Ending, Exchanger } from "./exchanger.ts";
+import { type HeldJob, HeldJobs } from "./held-jobs.ts";
+import { type LockTerms, lockTermsOf } from "./lock-terms.ts";
+import { recoverStalled } from "./stalled.ts";
 
 export interface ConsumerSetup {
   readonly store: Batcher;

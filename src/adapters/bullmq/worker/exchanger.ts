@@ -1,24 +1,21 @@
-import {
-  EXCHANGE_ENTRIES_MAX,
-  type Exchange,
-  type Exchanged,
-  type ExchangeTrim,
-  exchange,
-} from "@d-engine/client/internal";
-import { runningOn } from "@d-engine/coordination/internal";
-import { isEngineError } from "@d-engine/core";
-import { ExchangeSupport, numberAt, sessionOf } from "@d-engine/jobs/internal";
-import { finishEventTrim } from "../event-trimming.js";
-import type { JobRecord } from "../jobs/job-record.js";
-import { readySince } from "../jobs/ready-position.js";
-import type { QueueKeys } from "../queue-keys.js";
-import { hasLimits, type Meta } from "../queue-meta.js";
-import type { Batcher } from "../store/batcher.js";
-import { nameOf, parsedOf, textOf } from "../store/cache.js";
-import { learnWrites } from "../store/commit.js";
-import { Draft } from "../store/draft.js";
-import { type Claim, LATER } from "./claim.js";
-import { exchangeOf, type Wanted } from "./queue-exchange.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { type Exchange, type Exchanged, exchange } from "../../../client/api/kv/exchange.ts";
+import { runningOn } from "../../../coordination/recipe-ports.ts";
+import { ExchangeSupport } from "../../../jobs/core/exchanges.ts";
+import { sessionOf } from "../../../jobs/core/queue-session.ts";
+import { numberAt } from "../../../jobs/core/sortable.ts";
+import { EXCHANGE_ENTRIES_MAX, type ExchangeTrim } from "../../../wire/codec/exchange.ts";
+import { finishEventTrim } from "../event-trimming.ts";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { readySince } from "../jobs/ready-position.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import { hasLimits, type Meta } from "../queue-meta.ts";
+import type { Batcher } from "../store/batcher.ts";
+import { nameOf, parsedOf, textOf } from "../store/cache.ts";
+import { learnWrites } from "../store/commit.ts";
+import { Draft } from "../store/draft.ts";
+import { type Claim, LATER } from "./claim.ts";
+import { exchangeOf, type Wanted } from "./queue-exchange.ts";
 
 /** The end of a job that may go into an exchange. */
 export interface Ending {

@@ -1,6 +1,6 @@
-import type { Timer } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import type { Batcher } from "../store/batcher.js";
+import { BusyMap } from "../../../base/busy-map.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { Batcher } from "../store/batcher.ts";
 
 /** A job that a backend has claimed, and has not seen the end of. */
 export interface HeldJob {

@@ -1,7 +1,7 @@
-import { StoredJob } from "../jobs/stored-job.js";
-import type { QueueKeys } from "../queue-keys.js";
-import type { Entry, Fact } from "../store/cache.js";
-import type { Draft } from "../store/draft.js";
+import { StoredJob } from "../jobs/stored-job.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import type { Entry, Fact } from "../store/cache.ts";
+import type { Draft } from "../store/draft.ts";
 
 /** A worker's demand for jobs. */
 export interface Demand {

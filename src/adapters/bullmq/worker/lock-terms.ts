@@ -1,9 +1,9 @@
-import type { EngineClient } from "@d-engine/client";
-import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
-import { internalsOf } from "@d-engine/coordination/internal";
-import type { LeaseTerms } from "@d-engine/jobs/internal";
 import type { WorkerOptions } from "bullmq";
-import { numberOf } from "../numbers.js";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { BLOCKED_MS_MAX } from "../../../client/api/kv/standby.ts";
+import { internalsOf } from "../../../coordination/recipe-ports.ts";
+import type { LeaseTerms } from "../../../jobs/core/lease-share.ts";
+import { numberOf } from "../numbers.ts";
 
 export const TTL_MS_DEFAULT = 10_000;
 const lockMsDefault = 30_000;

@@ -1,7 +1,7 @@
-import type { QueueKeys } from "../queue-keys.js";
-import type { Batcher } from "../store/batcher.js";
-import { readCounts } from "../store/reads.js";
-import { warnAbout } from "../warn-about.js";
+import type { QueueKeys } from "../queue-keys.ts";
+import type { Batcher } from "../store/batcher.ts";
+import { readCounts } from "../store/reads.ts";
+import { warnAbout } from "../warn-about.ts";
 
 /** The memory that a job takes besides its payload and its result. */
 const jobOverheadBytes = 1_000;

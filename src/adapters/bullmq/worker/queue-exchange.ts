@@ -1,19 +1,20 @@
+import type { Exchange } from "../../../client/api/kv/exchange.ts";
+import { atMost, step, unchanged, variable } from "../../../jobs/core/exchanges.ts";
+import { WORKERS } from "../../../jobs/core/presence.ts";
 import type {
-  Exchange,
   ExchangeChange,
   ExchangeCondition,
   ExchangeTake,
   ExchangeTrim,
   ExchangeWrite,
-} from "@d-engine/client/internal";
-import { atMost, step, unchanged, variable, WORKERS } from "@d-engine/jobs/internal";
-import { maxEventsOf } from "../event-trimming.js";
-import type { Lock } from "../jobs/job-record.js";
-import { type QueueKeys, sortKey } from "../queue-keys.js";
-import { metaOf } from "../queue-meta.js";
-import type { Draft } from "../store/draft.js";
-import type { Claimant } from "./claim.js";
-import type { Keep } from "./retention.js";
+} from "../../../wire/codec/exchange.ts";
+import { maxEventsOf } from "../event-trimming.ts";
+import type { Lock } from "../jobs/job-record.ts";
+import { type QueueKeys, sortKey } from "../queue-keys.ts";
+import { metaOf } from "../queue-meta.ts";
+import type { Draft } from "../store/draft.ts";
+import type { Claimant } from "./claim.ts";
+import type { Keep } from "./retention.ts";
 
 /** The jobs that one exchange claims. */
 export interface Wanted extends Pick<Claimant, "options" | "terms" | "membership"> {

@@ -1,10 +1,10 @@
-import { Prng } from "@d-engine/harness";
 import type { Job, JobsOptions } from "bullmq";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { seed } from "../../../../../tools/checks/seed.js";
-import { repeats } from "../../../../../tools/checks/thorough.js";
-import { nodeClock } from "../../../../storage/src/index.js";
-import { bullmqBed, moveDate } from "../../../test/bullmq-bed.js";
+import { bullmqBed, moveDate } from "../../../../test/adapters/bullmq-bed.ts";
+import { seed } from "../../../../tools/checks/seed.ts";
+import { repeats } from "../../../../tools/checks/thorough.ts";
+import { Prng } from "../../../../tools/harness/index.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
 
 type Keep = NonNullable<JobsOptions["removeOnComplete"]>;
 

@@ -1,14 +1,15 @@
-import { isEngineError, type Timer } from "@d-engine/core";
 import type { KeepJobs } from "bullmq";
-import { changeEach } from "../bulk.js";
-import { expire } from "../jobs/remove.js";
-import type { StoredJob } from "../jobs/stored-job.js";
-import { numberOf } from "../numbers.js";
-import { type QueueKeys, sortKey } from "../queue-keys.js";
-import type { Batcher } from "../store/batcher.js";
-import { endOf, entriesOf } from "../store/cache.js";
-import { readEntries } from "../store/reads.js";
-import { PileUp } from "./pile-up.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { changeEach } from "../bulk.ts";
+import { expire } from "../jobs/remove.ts";
+import type { StoredJob } from "../jobs/stored-job.ts";
+import { numberOf } from "../numbers.ts";
+import { type QueueKeys, sortKey } from "../queue-keys.ts";
+import type { Batcher } from "../store/batcher.ts";
+import { endOf, entriesOf } from "../store/cache.ts";
+import { readEntries } from "../store/reads.ts";
+import { PileUp } from "./pile-up.ts";
 
 /** Which finished jobs to keep: the newest `count`, for `age` seconds. */
 export interface Keep {

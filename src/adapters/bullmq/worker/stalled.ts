@@ -1,9 +1,9 @@
-import type { JobRecord } from "../jobs/job-record.js";
-import { StoredJob } from "../jobs/stored-job.js";
-import type { QueueKeys } from "../queue-keys.js";
-import type { Batcher } from "../store/batcher.js";
-import { parsed, readEntries, readTexts } from "../store/reads.js";
-import type { EndedRun } from "./attempt-reports.js";
+import type { JobRecord } from "../jobs/job-record.ts";
+import { StoredJob } from "../jobs/stored-job.ts";
+import type { QueueKeys } from "../queue-keys.ts";
+import type { Batcher } from "../store/batcher.ts";
+import { parsed, readEntries, readTexts } from "../store/reads.ts";
+import type { EndedRun } from "./attempt-reports.ts";
 
 /** A record can have 1 MiB. */
 const recordsPerRead = 50;

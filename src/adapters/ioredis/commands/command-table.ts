@@ -1,13 +1,13 @@
-import { failArity } from "../reply.js";
-import { under } from "../store/layout.js";
-import { type Commands, command } from "./command.js";
-import { HASH_COMMANDS } from "./hashes.js";
-import { KEY_COMMANDS } from "./keys.js";
-import { LIST_COMMANDS } from "./lists.js";
-import { SET_COMMANDS } from "./sets.js";
-import { SORTED_SET_COMMANDS } from "./sorted-sets.js";
-import { STRING_COMMANDS } from "./strings.js";
-import { DATABASE_COMMANDS } from "./whole-database.js";
+import { failArity } from "../reply.ts";
+import { under } from "../store/layout.ts";
+import { type Commands, command } from "./command.ts";
+import { HASH_COMMANDS } from "./hashes.ts";
+import { KEY_COMMANDS } from "./keys.ts";
+import { LIST_COMMANDS } from "./lists.ts";
+import { SET_COMMANDS } from "./sets.ts";
+import { SORTED_SET_COMMANDS } from "./sorted-sets.ts";
+import { STRING_COMMANDS } from "./strings.ts";
+import { DATABASE_COMMANDS } from "./whole-database.ts";
 
 const noKeys = { keys: "none" } as const;
 /** Libraries read these fields to see whether the server is ready, and which commands it has. */

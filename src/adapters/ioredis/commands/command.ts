@@ -1,7 +1,7 @@
-import type { Binary } from "../binary.js";
-import type { Reply } from "../reply.js";
-import type { Databases } from "../store/databases.js";
-import type { Keyspace } from "../store/keyspace.js";
+import type { Binary } from "../binary.ts";
+import type { Reply } from "../reply.ts";
+import type { Databases } from "../store/databases.ts";
+import type { Keyspace } from "../store/keyspace.ts";
 
 /** A command's arguments. Its arity guarantees those that it reads by position. */
 export type Args = readonly [Binary, Binary, Binary, Binary, ...Binary[]];

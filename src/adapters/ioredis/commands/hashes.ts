@@ -1,9 +1,9 @@
 /* The payload of a field is a serial number and the value. The number keeps the order of insertion. */
-import type { Binary } from "../binary.js";
-import { fail, failArity, type Reply } from "../reply.js";
-import type { Collection } from "../store/collection.js";
-import type { Keyspace } from "../store/keyspace.js";
-import { type Args, type Commands, command, type DataCommand, pairsOf } from "./command.js";
+import type { Binary } from "../binary.ts";
+import { fail, failArity, type Reply } from "../reply.ts";
+import type { Collection } from "../store/collection.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import { type Args, type Commands, command, type DataCommand, pairsOf } from "./command.ts";
 import {
   ALL_MEMBERS,
   type Member,
@@ -15,8 +15,8 @@ import {
   removeCommand,
   scanCommand,
   sizeCommand,
-} from "./members.js";
-import { addFloats, addIntegers, floatOf, int64Of } from "./numbers.js";
+} from "./members.ts";
+import { addFloats, addIntegers, floatOf, int64Of } from "./numbers.ts";
 
 export const HASH_COMMANDS: Commands = {
   hset: setCommand("hset", (added) => added),

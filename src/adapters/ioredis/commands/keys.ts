@@ -1,8 +1,8 @@
-import { type Binary, textOf } from "../binary.js";
-import { fail } from "../reply.js";
-import type { Keyspace } from "../store/keyspace.js";
-import { type Args, type Commands, command, type DataCommand } from "./command.js";
-import { dateOf, type TimeUnit } from "./numbers.js";
+import { type Binary, textOf } from "../binary.ts";
+import { fail } from "../reply.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import { type Args, type Commands, command, type DataCommand } from "./command.ts";
+import { dateOf, type TimeUnit } from "./numbers.ts";
 
 const del = command({ min: 1 }, deleteKeys, { keys: "all" });
 const exists = command(

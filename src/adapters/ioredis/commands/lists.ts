@@ -1,12 +1,12 @@
 /* The items of a list have consecutive positions, from its `mark` on. Positions may be negative. */
-import type { Binary } from "../binary.js";
-import { fail, failArity, failSyntax, type Reply } from "../reply.js";
-import type { Collection } from "../store/collection.js";
-import type { Keyspace } from "../store/keyspace.js";
-import { hex } from "../store/layout.js";
-import { type Args, type Commands, command, type DataCommand } from "./command.js";
-import { sizeCommand } from "./members.js";
-import { countOf, integerOf, rangeOf } from "./numbers.js";
+import type { Binary } from "../binary.ts";
+import { fail, failArity, failSyntax, type Reply } from "../reply.ts";
+import type { Collection } from "../store/collection.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import { hex } from "../store/layout.ts";
+import { type Args, type Commands, command, type DataCommand } from "./command.ts";
+import { sizeCommand } from "./members.ts";
+import { countOf, integerOf, rangeOf } from "./numbers.ts";
 
 type Side = "LEFT" | "RIGHT";
 

@@ -1,7 +1,7 @@
 /* What hashes, sets and sorted sets share: members that have a name and a payload. */
-import type { Binary } from "../binary.js";
-import type { Reply } from "../reply.js";
-import type { Collection } from "../store/collection.js";
+import type { Binary } from "../binary.ts";
+import type { Reply } from "../reply.ts";
+import type { Collection } from "../store/collection.ts";
 import {
   type CollectionType,
   pack,
@@ -9,10 +9,10 @@ import {
   storedName,
   under,
   unpack,
-} from "../store/layout.js";
-import type { Row } from "../store/snapshot.js";
-import { type Args, command, type DataCommand } from "./command.js";
-import { cursorOf, scanOptionsOf, scanStep } from "./scan.js";
+} from "../store/layout.ts";
+import type { Row } from "../store/snapshot.ts";
+import { type Args, command, type DataCommand } from "./command.ts";
+import { cursorOf, scanOptionsOf, scanStep } from "./scan.ts";
 
 export type Member = readonly [name: Binary, payload: Binary];
 

@@ -1,5 +1,5 @@
-import type { Binary } from "../binary.js";
-import { fail } from "../reply.js";
+import type { Binary } from "../binary.ts";
+import { fail } from "../reply.ts";
 
 const notInteger = "value is not an integer or out of range";
 const notFloat = "value is not a valid float";

@@ -1,8 +1,8 @@
-import type { Binary } from "../binary.js";
-import { type Reply, ReplyError } from "../reply.js";
-import type { Keyspace } from "../store/keyspace.js";
-import type { Args, DataCommand } from "./command.js";
-import { payloadsOf } from "./members.js";
+import type { Binary } from "../binary.ts";
+import { type Reply, ReplyError } from "../reply.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import type { Args, DataCommand } from "./command.ts";
+import { payloadsOf } from "./members.ts";
 
 export interface Call {
   readonly command: DataCommand;

@@ -1,9 +1,9 @@
-import type { Binary } from "../binary.js";
-import { globOf } from "../glob.js";
-import { fail, failSyntax } from "../reply.js";
-import { HASH_DIGITS, hex, type Span, under } from "../store/layout.js";
-import type { Row } from "../store/snapshot.js";
-import { integerOf } from "./numbers.js";
+import type { Binary } from "../binary.ts";
+import { globOf } from "../glob.ts";
+import { fail, failSyntax } from "../reply.ts";
+import { HASH_DIGITS, hex, type Span, under } from "../store/layout.ts";
+import type { Row } from "../store/snapshot.ts";
+import { integerOf } from "./numbers.ts";
 
 export interface ScanOptions {
   readonly count: number;

@@ -2,11 +2,11 @@
  * A member of a sorted set has two records. The payload of the one by name is its score. The other is
  * sorted by score and then by name.
  */
-import type { Binary } from "../binary.js";
-import type { Collection } from "../store/collection.js";
-import { hex, pack, type Span, shortened, under, unpack } from "../store/layout.js";
-import { deleteMember, putMember } from "./members.js";
-import { floatOf, floatText } from "./numbers.js";
+import type { Binary } from "../binary.ts";
+import type { Collection } from "../store/collection.ts";
+import { hex, pack, type Span, shortened, under, unpack } from "../store/layout.ts";
+import { deleteMember, putMember } from "./members.ts";
+import { floatOf, floatText } from "./numbers.ts";
 
 export type Scored = readonly [name: Binary, score: number];
 

@@ -1,10 +1,10 @@
 import { randomInt } from "node:crypto";
-import type { Binary } from "../binary.js";
-import { fail, failSyntax, type Reply } from "../reply.js";
-import type { Collection } from "../store/collection.js";
-import type { Keyspace } from "../store/keyspace.js";
-import { HASH_DIGITS, hex, under } from "../store/layout.js";
-import { type Args, type Commands, command, type DataCommand } from "./command.js";
+import type { Binary } from "../binary.ts";
+import { fail, failSyntax, type Reply } from "../reply.ts";
+import type { Collection } from "../store/collection.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import { HASH_DIGITS, hex, under } from "../store/layout.ts";
+import { type Args, type Commands, command, type DataCommand } from "./command.ts";
 import {
   ALL_MEMBERS,
   BY_NAME,
@@ -18,8 +18,8 @@ import {
   removeCommand,
   scanCommand,
   sizeCommand,
-} from "./members.js";
-import { countOf, integerOf } from "./numbers.js";
+} from "./members.ts";
+import { countOf, integerOf } from "./numbers.ts";
 
 /** A random member is drawn from this many neighbors, which evens out the gaps between their hashes. */
 const sampleMin = 10;

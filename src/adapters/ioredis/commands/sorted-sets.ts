@@ -1,8 +1,8 @@
-import type { Binary } from "../binary.js";
-import { fail, failSyntax, type Reply } from "../reply.js";
-import type { Collection } from "../store/collection.js";
-import type { Keyspace } from "../store/keyspace.js";
-import { type Args, type Commands, command, type DataCommand, pairsOf } from "./command.js";
+import type { Binary } from "../binary.ts";
+import { fail, failSyntax, type Reply } from "../reply.ts";
+import type { Collection } from "../store/collection.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import { type Args, type Commands, command, type DataCommand, pairsOf } from "./command.ts";
 import {
   ALL_MEMBERS,
   ONE_MEMBER,
@@ -11,8 +11,8 @@ import {
   removeCommand,
   scanCommand,
   sizeCommand,
-} from "./members.js";
-import { countOf, floatOf, floatText, integerOf, rangeOf } from "./numbers.js";
+} from "./members.ts";
+import { countOf, floatOf, floatText, integerOf, rangeOf } from "./numbers.ts";
 import {
   ALL_SCORES,
   deleteScored,
@@ -22,7 +22,7 @@ import {
   readScored,
   type Scored,
   scoreSpanOf,
-} from "./score-index.js";
+} from "./score-index.ts";
 
 export const SORTED_SET_COMMANDS: Commands = {
   zadd: command({ min: 3 }, add, {

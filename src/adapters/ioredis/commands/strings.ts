@@ -1,8 +1,8 @@
-import type { Binary } from "../binary.js";
-import { fail, failArity, failSyntax, type Reply } from "../reply.js";
-import type { Keyspace } from "../store/keyspace.js";
-import { type Args, type Commands, command, type DataCommand, pairsOf } from "./command.js";
-import { addFloats, addIntegers, dateOf, int64Of, isInt64, type TimeUnit } from "./numbers.js";
+import type { Binary } from "../binary.ts";
+import { fail, failArity, failSyntax, type Reply } from "../reply.ts";
+import type { Keyspace } from "../store/keyspace.ts";
+import { type Args, type Commands, command, type DataCommand, pairsOf } from "./command.ts";
+import { addFloats, addIntegers, dateOf, int64Of, isInt64, type TimeUnit } from "./numbers.ts";
 
 const units = ["EX", "PX", "EXAT", "PXAT"];
 const blind = { isBlind: () => true };

@@ -1,15 +1,15 @@
-import { isEngineError } from "@d-engine/core";
-import type { Binary } from "../binary.js";
-import { refuseBullmqPattern } from "../bullmq-keys.js";
-import { globOf } from "../glob.js";
-import { failSyntax, type Reply } from "../reply.js";
-import { type Database, withOutcome } from "../store/database.js";
-import { DATABASE_COUNT, type Databases } from "../store/databases.js";
-import { isLong, selectionOf, shortNameIn, typeOfHead, under, unpack } from "../store/layout.js";
-import { type Row, Snapshot } from "../store/snapshot.js";
-import type { Args, Arity, Commands, DatabaseCommand } from "./command.js";
-import { deleteKeys } from "./keys.js";
-import { cursorOf, scanOptionsOf, scanStep } from "./scan.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Binary } from "../binary.ts";
+import { refuseBullmqPattern } from "../bullmq-keys.ts";
+import { globOf } from "../glob.ts";
+import { failSyntax, type Reply } from "../reply.ts";
+import { type Database, withOutcome } from "../store/database.ts";
+import { DATABASE_COUNT, type Databases } from "../store/databases.ts";
+import { isLong, selectionOf, shortNameIn, typeOfHead, under, unpack } from "../store/layout.ts";
+import { type Row, Snapshot } from "../store/snapshot.ts";
+import type { Args, Arity, Commands, DatabaseCommand } from "./command.ts";
+import { deleteKeys } from "./keys.ts";
+import { cursorOf, scanOptionsOf, scanStep } from "./scan.ts";
 
 /** One transaction can delete this many keys of any type and length. */
 export const DELETE_PART_KEYS = 500;

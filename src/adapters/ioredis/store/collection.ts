@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
-import type { Binary } from "../binary.js";
-import type { CollectionType, Layout, Span } from "./layout.js";
-import type { Row, Shape, Snapshot } from "./snapshot.js";
+import type { Binary } from "../binary.ts";
+import type { CollectionType, Layout, Span } from "./layout.ts";
+import type { Row, Shape, Snapshot } from "./snapshot.ts";
 
 /** What the store holds of a collection, besides its members. */
 export interface StoredCollection {

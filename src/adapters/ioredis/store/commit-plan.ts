@@ -1,8 +1,8 @@
-import type { TxnCondition, TxnStep } from "@d-engine/client";
-import { type Binary, bytesOf } from "../binary.js";
-import type { Collection } from "./collection.js";
-import { type Entry, expires, type Keyspace, type Slot } from "./keyspace.js";
-import { pack, type Span, selectionOf, TYPE_LETTERS, under } from "./layout.js";
+import type { TxnCondition, TxnStep } from "../../../client/api/kv/txn-steps.ts";
+import { type Binary, bytesOf } from "../binary.ts";
+import type { Collection } from "./collection.ts";
+import { type Entry, expires, type Keyspace, type Slot } from "./keyspace.ts";
+import { pack, type Span, selectionOf, TYPE_LETTERS, under } from "./layout.ts";
 
 /** A commit deletes this many members of dropped collections itself. The sweeper deletes the rest. */
 const droppedMembersMax = 1_000;

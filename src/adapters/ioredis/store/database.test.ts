@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { fakeDate } from "../../../test/differential.js";
-import { many, redisBed } from "../../../test/redis-bed.js";
-import { scanStep } from "../commands/scan.js";
-import { storedName } from "./layout.js";
+import { fakeDate } from "../../../../test/adapters/differential.ts";
+import { many, redisBed } from "../../../../test/adapters/redis-bed.ts";
+import { EngineError } from "../../../base/errors.ts";
+import { scanStep } from "../commands/scan.ts";
+import { storedName } from "./layout.ts";
 
 describe("a transaction", () => {
   it.each([

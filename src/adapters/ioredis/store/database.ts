@@ -1,12 +1,18 @@
-import type { EngineClient } from "@d-engine/client";
-import { AbstractKvClient, txnParts } from "@d-engine/client/internal";
-import { pausedMsOf, programDateMsOf, spread, Turn } from "@d-engine/coordination/internal";
-import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { Keyspace } from "./keyspace.js";
-import type { Layout } from "./layout.js";
-import { Snapshot } from "./snapshot.js";
-import { Staging } from "./staging.js";
-import { Sweeper } from "./sweeper.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import { txnParts } from "../../../client/api/kv/txn-steps.ts";
+import { spread } from "../../../coordination/internal/retry-backoff.ts";
+import { programDateMsOf } from "../../../coordination/internal/test-date.ts";
+import { pausedMsOf } from "../../../coordination/recipe-ports.ts";
+import { Turn } from "../../../coordination/transact/turn.ts";
+import { Keyspace } from "./keyspace.ts";
+import type { Layout } from "./layout.ts";
+import { Snapshot } from "./snapshot.ts";
+import { Staging } from "./staging.ts";
+import { Sweeper } from "./sweeper.ts";
 
 /** Runs commands. After a conflict `isRetry` is true, and it must load even the keys that it only sets. */
 export type Work<T> = (keyspace: Keyspace, isRetry: boolean) => Promise<T>;

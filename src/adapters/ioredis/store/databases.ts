@@ -1,8 +1,8 @@
-import type { EngineClient } from "@d-engine/client";
-import { claimPrefix } from "../../prefix-claims.js";
-import { binaryOf } from "../binary.js";
-import { Database } from "./database.js";
-import { Layout } from "./layout.js";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { claimPrefix } from "../../prefix-claims.ts";
+import { binaryOf } from "../binary.ts";
+import { Database } from "./database.ts";
+import { Layout } from "./layout.ts";
 
 /** Redis has this many databases by default. */
 export const DATABASE_COUNT = 16;

@@ -1,8 +1,8 @@
-import type { Binary } from "../binary.js";
-import { ReplyError } from "../reply.js";
-import { Collection, type StoredCollection } from "./collection.js";
-import { type CollectionType, type Layout, typeOfHead, under, unpack } from "./layout.js";
-import type { Snapshot, StoredRow } from "./snapshot.js";
+import type { Binary } from "../binary.ts";
+import { ReplyError } from "../reply.ts";
+import { Collection, type StoredCollection } from "./collection.ts";
+import { type CollectionType, type Layout, typeOfHead, under, unpack } from "./layout.ts";
+import type { Snapshot, StoredRow } from "./snapshot.ts";
 
 /** The value of a Redis key. */
 export interface Entry {

@@ -13,8 +13,8 @@
  * A stored NAME starts with a 32-bit hash, which gives `SCAN` a numeric cursor that needs no state.
  */
 import { createHash } from "node:crypto";
-import type { KeySelection } from "@d-engine/client";
-import { type Binary, bufferOf, bytesOf } from "../binary.js";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import { type Binary, bufferOf, bytesOf } from "../binary.ts";
 
 /** The letter that ends the key of each type's head. A string sorts before all collections. */
 export const TYPE_LETTERS = { string: "$", hash: "h", list: "l", set: "s", zset: "z" } as const;

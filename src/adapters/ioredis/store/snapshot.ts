@@ -1,6 +1,7 @@
-import type { EngineClient, KeyRange, RangeOptions } from "@d-engine/client";
-import { type Binary, binaryOf } from "../binary.js";
-import { type Span, selectionOf } from "./layout.js";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { KeyRange, RangeOptions } from "../../../client/api/kv/range.ts";
+import { type Binary, binaryOf } from "../binary.ts";
+import { type Span, selectionOf } from "./layout.ts";
 
 export interface Row {
   readonly key: Binary;

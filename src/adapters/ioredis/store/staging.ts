@@ -1,10 +1,10 @@
-import type { EngineClient, TxnCondition, TxnStep } from "@d-engine/client";
-import { txnParts } from "@d-engine/client/internal";
-import { type Binary, bytesOf } from "../binary.js";
-import { type Collection, newId } from "./collection.js";
-import { CommitPlan } from "./commit-plan.js";
-import type { Keyspace } from "./keyspace.js";
-import type { Row } from "./snapshot.js";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { type TxnCondition, type TxnStep, txnParts } from "../../../client/api/kv/txn-steps.ts";
+import { type Binary, bytesOf } from "../binary.ts";
+import { type Collection, newId } from "./collection.ts";
+import { CommitPlan } from "./commit-plan.ts";
+import type { Keyspace } from "./keyspace.ts";
+import type { Row } from "./snapshot.ts";
 
 /** What fits in one transaction under the engine's default limits. */
 const commitMax = { steps: 10_000, bytes: 3 * 2 ** 20 };

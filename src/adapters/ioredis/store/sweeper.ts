@@ -1,13 +1,17 @@
-import type { EngineClient, TxnStep } from "@d-engine/client";
-import { AbstractKvClient, setQuietTimer, txnParts } from "@d-engine/client/internal";
-import { isPassing, programDateMsOf } from "@d-engine/coordination/internal";
-import { isEngineError, type Timer } from "@d-engine/core";
-import { removeSpan } from "../../remove-all.js";
-import { warn } from "../../warn.js";
-import { bytesOf } from "../binary.js";
-import { onClosed } from "../on-closed.js";
-import { type Layout, selectionOf, under } from "./layout.js";
-import { Snapshot, type StoredRow } from "./snapshot.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import { type TxnStep, txnParts } from "../../../client/api/kv/txn-steps.ts";
+import { setQuietTimer } from "../../../client/api/system-clock.ts";
+import { isPassing } from "../../../coordination/internal/passing-errors.ts";
+import { programDateMsOf } from "../../../coordination/internal/test-date.ts";
+import { removeSpan } from "../../remove-all.ts";
+import { warn } from "../../warn.ts";
+import { bytesOf } from "../binary.ts";
+import { onClosed } from "../on-closed.ts";
+import { type Layout, selectionOf, under } from "./layout.ts";
+import { Snapshot, type StoredRow } from "./snapshot.ts";
 
 /** The longest delay finds the garbage of processes that have ended. It only reads if there is none. */
 const delayMs = { min: 100, max: 60_000 };

@@ -1,5 +1,6 @@
-import { isEngineError, type Logger } from "@d-engine/core";
-import type { EmbeddedEngine } from "../../../embedded-engine.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { EmbeddedEngine } from "../../../host/embedded-engine.ts";
 
 /** etcd's interval. Clients rely on it: they can always look back a few minutes. */
 export const COMPACT_EVERY_MS = 5 * 60_000;

@@ -1,9 +1,9 @@
-import { strangeCharacter } from "@d-engine/platform/internal";
 import { CORE_SCHEMA, load, Type } from "js-yaml";
-import { readConfigText } from "../../../config/config-text.js";
-import { EtcdFlags, flagError } from "./etcd-flags.js";
-import { findFlag, type KnownFlag } from "./flag-table.js";
-import { VALUE_FORMS } from "./flag-values.js";
+import { readConfigText } from "../../../host/config/config-text.ts";
+import { strangeCharacter } from "../../../platform/user-files/user-text.ts";
+import { EtcdFlags, flagError } from "./etcd-flags.ts";
+import { findFlag, type KnownFlag } from "./flag-table.ts";
+import { VALUE_FORMS } from "./flag-values.ts";
 
 /** The flags behind the keys of the two TLS sections, where their names differ. */
 const SECTIONS: Readonly<Record<string, (key: string) => string>> = {

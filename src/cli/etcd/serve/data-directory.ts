@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { IDENTITY_NAME } from "@d-engine/server/internal";
+import { EngineError } from "../../../base/errors.ts";
+import { IDENTITY_NAME } from "../../../store/storage/directory/identity-file.ts";
 
 /** Whether a node has started in the directory before, or an import or restore has filled it. */
 export function hasNodeData(dataDir: string): boolean {

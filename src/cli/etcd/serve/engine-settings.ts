@@ -1,12 +1,12 @@
-import type { Logger } from "@d-engine/core";
-import type { SettingRule } from "@d-engine/server";
-import { ConfigError } from "../../../config/config-error.js";
-import type { Environment } from "../../../config/environment.js";
-import { resolveCommandConfig } from "../../../config/load-config.js";
-import type { EngineConfig } from "../../../embedded-engine.js";
-import { ETCD_LIMIT_RULES } from "../../../etcd-limits.js";
-import type { EtcdFlags } from "./etcd-flags.js";
-import { parseDuration } from "./flag-values.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { SettingRule } from "../../../base/settings/setting-rule.ts";
+import { ConfigError } from "../../../host/config/config-error.ts";
+import type { Environment } from "../../../host/config/environment.ts";
+import { resolveCommandConfig } from "../../../host/config/load-config.ts";
+import type { EngineConfig } from "../../../host/embedded-engine.ts";
+import { ETCD_LIMIT_RULES } from "../../../host/etcd-limits.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import { parseDuration } from "./flag-values.ts";
 
 type Settings = Omit<EngineConfig, "dataDir">;
 

@@ -1,6 +1,6 @@
-import { ConfigError, type ConfigOrigin } from "../../../config/config-error.js";
-import type { HONORED_FLAGS, HonoredFlag, KnownFlag } from "./flag-table.js";
-import { type FlagValue, type FlagValues, parseValue, VALUE_FORMS } from "./flag-values.js";
+import { ConfigError, type ConfigOrigin } from "../../../host/config/config-error.ts";
+import type { HONORED_FLAGS, HonoredFlag, KnownFlag } from "./flag-table.ts";
+import { type FlagValue, type FlagValues, parseValue, VALUE_FORMS } from "./flag-values.ts";
 
 /** Where a flag was set. */
 export interface FlagSource {

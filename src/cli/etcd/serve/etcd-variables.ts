@@ -1,6 +1,6 @@
-import type { Environment } from "../../../config/environment.js";
-import type { FlagSource } from "./etcd-flags.js";
-import { findFlag, type KnownFlag } from "./flag-table.js";
+import type { Environment } from "../../../host/config/environment.ts";
+import type { FlagSource } from "./etcd-flags.ts";
+import { findFlag, type KnownFlag } from "./flag-table.ts";
 
 export interface EtcdVariables {
   readonly known: readonly {

@@ -1,4 +1,4 @@
-import type { FlagType } from "./flag-values.js";
+import type { FlagType } from "./flag-values.ts";
 
 /** The flags that protect the node. Each is enforced, or stops the start. */
 const SECURITY_FLAGS = {

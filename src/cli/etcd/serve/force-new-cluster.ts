@@ -1,7 +1,7 @@
-import type { Logger } from "@d-engine/core";
-import { rescueOnce } from "@d-engine/server/internal";
-import { rescueLines } from "../../run-rescue.js";
-import { hasNodeData } from "./data-directory.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { rescueOnce } from "../../../member/server/repair/rescue-once.ts";
+import { rescueLines } from "../../run-rescue.ts";
+import { hasNodeData } from "./data-directory.ts";
 
 /** Carries out `--force-new-cluster`, which acts only at the first start that has it. */
 export async function forceNewCluster(dataDir: string, logger: Logger): Promise<void> {

@@ -1,6 +1,6 @@
-import type { Listener } from "@d-engine/server/internal";
-import type { EtcdFlags } from "./etcd-flags.js";
-import type { EtcdUrl } from "./urls.js";
+import type { Listener } from "../../../member/server/wire/listeners.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import type { EtcdUrl } from "./urls.ts";
 
 const plainText = "text/plain; charset=utf-8";
 

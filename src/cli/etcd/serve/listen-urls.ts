@@ -1,10 +1,10 @@
-import type { Listener } from "@d-engine/server/internal";
-import type { EtcdFlags } from "./etcd-flags.js";
-import { clientRoutes, onlyPages } from "./http-routes.js";
-import { DEFAULT_CLIENT_URL, DEFAULT_PEER_URL } from "./member-settings.js";
-import { commonNameOf } from "./tls/certificate-rules.js";
-import type { OpenTls } from "./tls/open-tls.js";
-import { bindAddress, type EtcdUrl, parseUrl, urlsOf } from "./urls.js";
+import type { Listener } from "../../../member/server/wire/listeners.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import { clientRoutes, onlyPages } from "./http-routes.ts";
+import { DEFAULT_CLIENT_URL, DEFAULT_PEER_URL } from "./member-settings.ts";
+import { commonNameOf } from "./tls/certificate-rules.ts";
+import type { OpenTls } from "./tls/open-tls.ts";
+import { bindAddress, type EtcdUrl, parseUrl, urlsOf } from "./urls.ts";
 
 export interface ListenUrl extends EtcdUrl {
   /** The address to bind. */

@@ -1,7 +1,7 @@
 import { isIP } from "node:net";
-import { thisHost } from "@d-engine/server/internal";
-import type { EtcdFlags } from "./etcd-flags.js";
-import { type EtcdUrl, isWildcard, leadToSamePort, parseUrl, urlsOf } from "./urls.js";
+import { thisHost } from "../../../member/server/bootstrap/own-member.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import { type EtcdUrl, isWildcard, leadToSamePort, parseUrl, urlsOf } from "./urls.ts";
 
 /** This member's name and URLs, and the cluster that its flags describe. */
 export interface MemberSettings {

@@ -1,11 +1,12 @@
-import { ENGINE_DEFAULTS, ownNodeId } from "@d-engine/server";
-import { lookUpMember } from "@d-engine/server/internal";
-import type { EngineConfig } from "../../../embedded-engine.js";
-import type { FirstMembers } from "./data-directory.js";
-import type { EtcdFlags } from "./etcd-flags.js";
-import type { MemberSettings } from "./member-settings.js";
-import type { Dialing } from "./tls/open-tls.js";
-import { leadToSamePort } from "./urls.js";
+import type { EngineConfig } from "../../../host/embedded-engine.ts";
+import { ownNodeId } from "../../../member/server/bootstrap/own-member.ts";
+import { lookUpMember } from "../../../member/server/join/look-up-member.ts";
+import { ENGINE_DEFAULTS } from "../../../member/server/settings/options.ts";
+import type { FirstMembers } from "./data-directory.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import type { MemberSettings } from "./member-settings.ts";
+import type { Dialing } from "./tls/open-tls.ts";
+import { leadToSamePort } from "./urls.ts";
 
 type Membership = Omit<EngineConfig, "dataDir">;
 

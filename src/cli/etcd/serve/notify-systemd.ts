@@ -1,9 +1,10 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { readdirSync, readlinkSync, writeSync } from "node:fs";
 import { promisify } from "node:util";
-import { systemClock } from "@d-engine/client/internal";
-import type { Logger, Timer } from "@d-engine/core";
-import type { Environment } from "../../../config/environment.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { systemClock } from "../../../client/api/system-clock.ts";
+import type { Environment } from "../../../host/config/environment.ts";
 
 /*
  * systemd expects a datagram on a Unix socket, and by default only from the service's main process.

@@ -1,9 +1,9 @@
-import { nearest } from "@d-engine/client/internal";
-import type { Environment } from "../../../config/environment.js";
-import { readConfigFile } from "./config-file.js";
-import { EtcdFlags, type FlagSource, flagError } from "./etcd-flags.js";
-import { etcdVariables } from "./etcd-variables.js";
-import { findFlag, flagNames, isSecurityFlag } from "./flag-table.js";
+import { nearest } from "../../../client/api/arguments/nearest.ts";
+import type { Environment } from "../../../host/config/environment.ts";
+import { readConfigFile } from "./config-file.ts";
+import { EtcdFlags, type FlagSource, flagError } from "./etcd-flags.ts";
+import { etcdVariables } from "./etcd-variables.ts";
+import { findFlag, flagNames, isSecurityFlag } from "./flag-table.ts";
 
 /** The parsed command line. `warnings` lists the settings that have no effect. */
 export type ServeRequest =

@@ -1,5 +1,5 @@
-import { ETCD_VERSION } from "@d-engine/etcd";
-import { HONORED_FLAGS } from "./flag-table.js";
+import { ETCD_VERSION } from "../../../etcd/index.ts";
+import { HONORED_FLAGS } from "./flag-table.ts";
 
 const PLACEHOLDERS = {
   text: " TEXT",

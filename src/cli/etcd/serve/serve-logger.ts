@@ -1,10 +1,10 @@
 import { openSync, writeSync } from "node:fs";
-import type { Logger } from "@d-engine/core";
-import type { CliIo } from "../../cli-io.js";
-import { cliLogger } from "../../cli-logger.js";
-import type { LogLevel } from "../../log-levels.js";
-import type { LogStream } from "../../log-sink.js";
-import type { EtcdFlags } from "./etcd-flags.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { LogLevel } from "../../../host/config/log-levels.ts";
+import type { CliIo } from "../../cli-io.ts";
+import { cliLogger } from "../../cli-logger.ts";
+import type { LogStream } from "../../log-sink.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
 
 const LEVELS: ReadonlyMap<string, LogLevel> = new Map([
   ["debug", "info"],

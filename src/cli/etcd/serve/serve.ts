@@ -1,18 +1,18 @@
-import type { Logger } from "@d-engine/core";
-import { tuneRuntime } from "@d-engine/server";
-import { forgetRescueOrder } from "@d-engine/server/internal";
-import { StandaloneEngine } from "../../../standalone-engine.js";
-import type { CliIo } from "../../cli-io.js";
-import { EXIT, type ExitCode } from "../../exit-codes.js";
-import { rejoining, untilClosed, untilStopSignal, waitForLeader } from "../../node-lifetime.js";
-import { compactByRevision } from "./compact-by-revision.js";
-import { retentionOf } from "./engine-settings.js";
-import type { MemberSettings } from "./member-settings.js";
-import { notifySystemd } from "./notify-systemd.js";
-import { type PlanSetup, planNode } from "./plan-node.js";
-import { readFlags } from "./read-flags.js";
-import { helpText, versionText } from "./serve-help.js";
-import { serveLogger } from "./serve-logger.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { StandaloneEngine } from "../../../host/standalone-engine.ts";
+import { forgetRescueOrder } from "../../../member/server/repair/rescue-once.ts";
+import { tuneRuntime } from "../../../member/server/runtime-tuning.ts";
+import type { CliIo } from "../../cli-io.ts";
+import { EXIT, type ExitCode } from "../../exit-codes.ts";
+import { rejoining, untilClosed, untilStopSignal, waitForLeader } from "../../node-lifetime.ts";
+import { compactByRevision } from "./compact-by-revision.ts";
+import { retentionOf } from "./engine-settings.ts";
+import type { MemberSettings } from "./member-settings.ts";
+import { notifySystemd } from "./notify-systemd.ts";
+import { type PlanSetup, planNode } from "./plan-node.ts";
+import { readFlags } from "./read-flags.ts";
+import { helpText, versionText } from "./serve-help.ts";
+import { serveLogger } from "./serve-logger.ts";
 
 /** Runs a node with etcd's configuration until a stop signal. Rejects if the node fails. */
 export async function serveAsEtcd(

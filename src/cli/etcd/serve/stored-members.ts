@@ -1,9 +1,9 @@
-import { isEngineError } from "@d-engine/core";
-import { readEtcdVoters } from "@d-engine/etcd";
-import { parseHostPort } from "@d-engine/rpc";
-import { withFile } from "../copy.js";
-import { etcdDatabaseIn } from "./data-directory.js";
-import type { MemberSettings } from "./member-settings.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { readEtcdVoters } from "../../../etcd/index.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import { withFile } from "../copy.ts";
+import { etcdDatabaseIn } from "./data-directory.ts";
+import type { MemberSettings } from "./member-settings.ts";
 
 /**
  * Returns the member with the cluster that etcd's data directory lists. `--initial-cluster` is often

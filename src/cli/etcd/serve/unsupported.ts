@@ -1,5 +1,5 @@
-import type { EtcdFlags } from "./etcd-flags.js";
-import { isIgnoredFlag, UNSUPPORTED_FLAGS } from "./flag-table.js";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import { isIgnoredFlag, UNSUPPORTED_FLAGS } from "./flag-table.ts";
 
 /** A password check costs about as much as bcrypt at this cost, which is etcd's default. */
 const bcryptCost = 10;

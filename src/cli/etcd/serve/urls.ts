@@ -1,9 +1,9 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
-import { isEngineError } from "@d-engine/core";
-import { type HostPort, parseHostPort } from "@d-engine/rpc";
-import type { EtcdFlags } from "./etcd-flags.js";
-import type { HonoredFlag } from "./flag-table.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { type HostPort, parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import type { EtcdFlags } from "./etcd-flags.ts";
+import type { HonoredFlag } from "./flag-table.ts";
 
 /** One of etcd's URLs, such as `https://10.0.0.1:2379`. */
 export interface EtcdUrl {

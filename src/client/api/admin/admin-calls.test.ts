@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { connectAdmin } from "../../remote/admin/remote-admin.js";
-import { connectAuth } from "../../remote/admin/remote-auth.js";
+import { connectAdmin } from "../../remote/admin/remote-admin.ts";
+import { connectAuth } from "../../remote/admin/remote-auth.ts";
 
 const wrong = { signal: new AbortController() as unknown as AbortSignal };
 const admin = connectAdmin(["127.0.0.1:1"]);

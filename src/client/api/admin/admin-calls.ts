@@ -1,19 +1,19 @@
-import { isBoolean, isBytes, isNumber, isOneOf, isOptions, isText } from "../arguments/checks.js";
-import { declareCall, declareOptions } from "../arguments/declare-call.js";
-import { CALL_CHECKS, type CallOptions } from "../client-types.js";
+import { isBoolean, isBytes, isNumber, isOneOf, isOptions, isText } from "../arguments/checks.ts";
+import { declareCall, declareOptions } from "../arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
 import type {
   BackUpOptions,
   ChangeOptions,
   NewMember,
   ReplaceOptions,
   SnapshotOptions,
-} from "./cluster-admin.js";
+} from "./cluster-admin.ts";
 import type {
   CompactOptions,
   DescribeKeyOptions,
   ListKeysOptions,
   SpaceOptions,
-} from "./space-types.js";
+} from "./space-types.ts";
 
 const changeChecks = { ...CALL_CHECKS, version: isNumber };
 const snapshotChecks = { ...CALL_CHECKS, consistency: isOneOf("linearizable", "eventual") };

@@ -1,11 +1,12 @@
-import { type AuthChangeKind, type AuthRight, authChangeKinds, authRights } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { auth, MessageInitShape } from "@d-engine/proto";
-import { isOneOf, isOptions, isSecret, isText } from "../arguments/checks.js";
-import { declareCall } from "../arguments/declare-call.js";
-import { CALL_CHECKS, type CallOptions } from "../client-types.js";
-import { isKeys, type KeySelection, spanOf } from "../key-selection.js";
-import { keysOfTarget, type PermissionTarget } from "./permission-target.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { authChangeKinds, authRights } from "../../../wire/codec/auth-change.ts";
+import type { AuthChangeKind, AuthRight } from "../../../wire/codec/kv-command.ts";
+import type { auth, MessageInitShape } from "../../../wire/proto/index.ts";
+import { isOneOf, isOptions, isSecret, isText } from "../arguments/checks.ts";
+import { declareCall } from "../arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
+import { isKeys, type KeySelection, spanOf } from "../key-selection.ts";
+import { keysOfTarget, type PermissionTarget } from "./permission-target.ts";
 
 const options = isOptions<CallOptions>(CALL_CHECKS);
 const newUser = isOptions<CallOptions & { readonly password?: string }>({

@@ -1,5 +1,6 @@
-import type { LogId, NodeId, RoleKind } from "@d-engine/core";
-import type { Bytes, CallOptions, MemberInfo } from "../client-types.js";
+import type { LogId, NodeId } from "../../../base/ids.ts";
+import type { RoleKind } from "../../../raft/effects.ts";
+import type { Bytes, CallOptions, MemberInfo } from "../client-types.ts";
 import type {
   Compacted,
   CompactOptions,
@@ -10,7 +11,7 @@ import type {
   SpaceOptions,
   SpaceReport,
   StoreUsage,
-} from "./space-types.js";
+} from "./space-types.ts";
 
 /** The cluster membership, as seen by the responding node. */
 export interface ClusterMembers {

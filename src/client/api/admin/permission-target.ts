@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import type { KeySelection } from "../key-selection.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { KeySelection } from "../key-selection.ts";
 
 /**
  * What a permission applies to: keys, or a queue or recipe with the name that your code gives it.

@@ -1,13 +1,13 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { Bytes } from "../client-types.js";
-import { toBytes } from "../to-bytes.js";
-import { ADMIN_CALLS } from "./admin-calls.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Bytes } from "../client-types.ts";
+import { toBytes } from "../to-bytes.ts";
+import { ADMIN_CALLS } from "./admin-calls.ts";
 import type {
   CompactOptions,
   DescribeKeyOptions,
   ListKeysOptions,
   SpaceOptions,
-} from "./space-types.js";
+} from "./space-types.ts";
 
 /** The default timeouts of `space` and `compact`, whose durations depend on the size of the store. */
 export const SPACE_TIMEOUT_MS = 60_000;

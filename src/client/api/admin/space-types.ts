@@ -1,5 +1,5 @@
-import type { NodeId } from "@d-engine/core";
-import type { Bytes, CallOptions } from "../client-types.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Bytes, CallOptions } from "../client-types.ts";
 
 /** How full a node's store and disk are. */
 export interface StoreUsage {

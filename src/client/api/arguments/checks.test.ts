@@ -1,10 +1,9 @@
 import { getMaxListeners, once, setMaxListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import type { CallOptions } from "../client-types.js";
-import { CALL_CHECKS } from "../client-types.js";
-import { isArray, isBoolean, isFunction, isNumber, isOneOf, isSecret } from "./checks.js";
-import { declareCall, declareOptions } from "./declare-call.js";
-import { nearest } from "./nearest.js";
+import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
+import { isArray, isBoolean, isFunction, isNumber, isOneOf, isSecret } from "./checks.ts";
+import { declareCall, declareOptions } from "./declare-call.ts";
+import { nearest } from "./nearest.ts";
 
 interface Options extends CallOptions {
   readonly ttlMs?: number;

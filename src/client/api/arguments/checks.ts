@@ -1,7 +1,7 @@
 import { defaultMaxListeners, getMaxListeners, setMaxListeners } from "node:events";
-import { EngineError } from "@d-engine/core";
-import { nearest } from "./nearest.js";
-import { shownArgument } from "./shown-argument.js";
+import { EngineError } from "../../../base/errors.ts";
+import { nearest } from "./nearest.ts";
+import { shownArgument } from "./shown-argument.ts";
 
 /** Caps how many warnings are remembered, so generated option names cannot exhaust memory. */
 const warnedMax = 100;

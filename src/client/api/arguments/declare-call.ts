@@ -1,4 +1,4 @@
-import { type ArgumentCheck, type FieldChecks, isOptions } from "./checks.js";
+import { type ArgumentCheck, type FieldChecks, isOptions } from "./checks.ts";
 
 /**
  * Declares a method's arguments. Call the returned function first in the method, with the arguments

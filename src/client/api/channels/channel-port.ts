@@ -1,14 +1,14 @@
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
 import {
-  asChannelPayload,
   type ChannelResponse,
-  channelPayloadIn,
   decodeChannelResponse,
   encodeChannelRequest,
-} from "@d-engine/codec/internal";
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import type { Backend, QueryOptions } from "../kv/backend.js";
-import { BackendClient } from "../kv/backend-client.js";
-import type { RecipeScope } from "../recipe-scope.js";
+} from "../../../wire/codec/channel.ts";
+import { asChannelPayload, channelPayloadIn } from "../../../wire/codec/channel-query.ts";
+import type { Backend, QueryOptions } from "../kv/backend.ts";
+import { BackendClient } from "../kv/backend-client.ts";
+import type { RecipeScope } from "../recipe-scope.ts";
 
 type Request = Parameters<typeof encodeChannelRequest>[0];
 

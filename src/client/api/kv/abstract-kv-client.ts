@@ -1,6 +1,9 @@
-import type { KvCommand, KvQuery, KvQueryResult, LeasePutCommand } from "@d-engine/codec";
-import { type Clock, EngineError, isEngineError, type NodeId } from "@d-engine/core";
-import { declareOptions } from "../arguments/declare-call.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { KvCommand, KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import type { LeasePutCommand } from "../../../wire/codec/put-command.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
 import {
   type Bytes,
   CALL_CHECKS,
@@ -12,16 +15,16 @@ import {
   type ReadOptions,
   type ScanResult,
   type WatchMembershipOptions,
-} from "../client-types.js";
-import type { CompareAndSwapOptions, EngineClient, PutOptions } from "../engine-client.js";
-import { type KeySelection, spanOf } from "../key-selection.js";
-import type { RecipeScope } from "../recipe-scope.js";
-import type { ClientSession } from "../sessions/client-session.js";
-import type { SessionOptions } from "../sessions/session-options.js";
-import { systemClock } from "../system-clock.js";
-import { toBytes, toText } from "../to-bytes.js";
-import { traced } from "../traced.js";
-import type { Watch, WatchOptions } from "../watch-types.js";
+} from "../client-types.ts";
+import type { CompareAndSwapOptions, EngineClient, PutOptions } from "../engine-client.ts";
+import { type KeySelection, spanOf } from "../key-selection.ts";
+import type { RecipeScope } from "../recipe-scope.ts";
+import type { ClientSession } from "../sessions/client-session.ts";
+import type { SessionOptions } from "../sessions/session-options.ts";
+import { systemClock } from "../system-clock.ts";
+import { toBytes, toText } from "../to-bytes.ts";
+import { traced } from "../traced.ts";
+import type { Watch, WatchOptions } from "../watch-types.ts";
 import type {
   KvOutcome,
   KvPort,
@@ -29,7 +32,7 @@ import type {
   WriteOptions,
   WriteOrder,
   WritePort,
-} from "./kv-port.js";
+} from "./kv-port.ts";
 import {
   checkGrantLease,
   type GrantOptions,
@@ -38,8 +41,8 @@ import {
   leaseIdOf,
   type TimeToLiveOptions,
   timeToLive,
-} from "./lease.js";
-import { LeaseTime } from "./lease-time.js";
+} from "./lease.ts";
+import { LeaseTime } from "./lease-time.ts";
 import {
   checkPages,
   checkRange,
@@ -49,9 +52,9 @@ import {
   type RangeOptions,
   rangeQuery,
   toRangeResult,
-} from "./range.js";
-import type { Standby } from "./standby.js";
-import { Txn } from "./txn.js";
+} from "./range.ts";
+import type { Standby } from "./standby.ts";
+import { Txn } from "./txn.ts";
 
 const checkDeleteRange = declareOptions<CallOptions>("deleteRange", CALL_CHECKS);
 const checkCompact = declareOptions<CallOptions>("compact", CALL_CHECKS);

@@ -1,6 +1,8 @@
-import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import { type Clock, EngineError, type NodeId } from "@d-engine/core";
-import { briefCopy } from "../argument-bytes.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { briefCopy } from "../argument-bytes.ts";
 import type {
   Bytes,
   CallOptions,
@@ -9,15 +11,15 @@ import type {
   ReadOptions,
   ScanResult,
   WatchMembershipOptions,
-} from "../client-types.js";
-import type { KeySelection } from "../key-selection.js";
-import { traced, tracedError } from "../traced.js";
-import type { Watch, WatchOptions } from "../watch-types.js";
-import type { AbstractKvClient } from "./abstract-kv-client.js";
-import { type Backend, backendOver } from "./backend.js";
-import { CLIENT_CALLS } from "./client-calls.js";
-import { EncodingClient } from "./encoding-client.js";
-import type { KvWriteOutcome, WriteOptions } from "./kv-port.js";
+} from "../client-types.ts";
+import type { KeySelection } from "../key-selection.ts";
+import { traced, tracedError } from "../traced.ts";
+import type { Watch, WatchOptions } from "../watch-types.ts";
+import type { AbstractKvClient } from "./abstract-kv-client.ts";
+import { type Backend, backendOver } from "./backend.ts";
+import { CLIENT_CALLS } from "./client-calls.ts";
+import { EncodingClient } from "./encoding-client.ts";
+import type { KvWriteOutcome, WriteOptions } from "./kv-port.ts";
 
 /**
  * The one implementation of `EngineClient`. It checks and copies the arguments, adds the caller's

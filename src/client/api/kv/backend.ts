@@ -1,5 +1,6 @@
-import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import type { Clock, NodeId } from "@d-engine/core";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
 import type {
   Bytes,
   CallOptions,
@@ -8,12 +9,12 @@ import type {
   ReadOptions,
   ScanResult,
   WatchMembershipOptions,
-} from "../client-types.js";
-import type { KeySelection } from "../key-selection.js";
-import type { StreamOwner } from "../single-reader.js";
-import type { Watch, WatchOptions } from "../watch-types.js";
-import { AbstractKvClient } from "./abstract-kv-client.js";
-import type { KvWriteOutcome, WriteOptions } from "./kv-port.js";
+} from "../client-types.ts";
+import type { KeySelection } from "../key-selection.ts";
+import type { StreamOwner } from "../single-reader.ts";
+import type { Watch, WatchOptions } from "../watch-types.ts";
+import { AbstractKvClient } from "./abstract-kv-client.ts";
+import type { KvWriteOutcome, WriteOptions } from "./kv-port.ts";
 
 export type Values = (Uint8Array | undefined)[];
 export type QueryOptions = ReadOptions & Pick<WriteOptions, "mayBeHeld">;

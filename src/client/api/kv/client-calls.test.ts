@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { CLIENT_CALLS } from "./client-calls.js";
+import { CLIENT_CALLS } from "./client-calls.ts";
 
 it.each([
   { options: { consistency: "strong" }, field: "consistency" },

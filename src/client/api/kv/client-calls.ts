@@ -1,13 +1,13 @@
-import { isArray } from "../arguments/checks.js";
-import { declareCall, declareOptions } from "../arguments/declare-call.js";
+import { isArray } from "../arguments/checks.ts";
+import { declareCall, declareOptions } from "../arguments/declare-call.ts";
 import {
   CALL_CHECKS,
   type CallOptions,
   READ_CHECKS,
   type ReadOptions,
   type WatchMembershipOptions,
-} from "../client-types.js";
-import { WATCH_CHECKS, type WatchOptions } from "../watch-types.js";
+} from "../client-types.ts";
+import { WATCH_CHECKS, type WatchOptions } from "../watch-types.ts";
 
 const checkGet = declareOptions<ReadOptions>("get", READ_CHECKS);
 

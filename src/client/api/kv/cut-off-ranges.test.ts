@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
 import * as fc from "fast-check";
 import { afterAll, afterEach, expect, it, vi } from "vitest";
-import { EmbeddedEngine } from "../../../../d-engine/src/index.js";
-import type { KeyRange } from "./range.js";
-import type { TxnStep } from "./txn-steps.js";
+import { EngineError } from "../../../base/errors.ts";
+import { EmbeddedEngine } from "../../../index.ts";
+import type { KeyRange } from "./range.ts";
+import type { TxnStep } from "./txn-steps.ts";
 
 const engine = await EmbeddedEngine.startInMemory();
 const client = engine.client();

@@ -1,3 +1,4 @@
+import { EngineError, isEngineError } from "../../../base/errors.ts";
 import type {
   KeySpan,
   RangeQuery,
@@ -6,11 +7,10 @@ import type {
   TxnOperation,
   TxnOperationResult,
   TxnResult,
-} from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { CallOptions } from "../client-types.js";
-import { compareBytes } from "../key-selection.js";
-import type { KvPort } from "./kv-port.js";
+} from "../../../wire/codec/kv-command.ts";
+import type { CallOptions } from "../client-types.ts";
+import { compareBytes } from "../key-selection.ts";
+import type { KvPort } from "./kv-port.ts";
 
 /*
  * The store returns at most 1 MiB for all range steps of a transaction, and cuts off the rest. A step

@@ -1,27 +1,23 @@
-import {
-  CodecError,
-  encodeCompareAndSwap,
-  encodeDelete,
-  encodeKvWrite,
-  encodePut,
-  type KvCommand,
-  type LeasePutCommand,
-  Slab,
-} from "@d-engine/codec";
-import { LENT_BYTES_MIN, lenderOf } from "@d-engine/codec/internal";
-import { EngineError } from "@d-engine/core";
-import { briefCopy, expectedArgument, keyArgument, valueArgument } from "../argument-bytes.js";
-import { isBoolean, isNumber } from "../arguments/checks.js";
-import { declareOptions } from "../arguments/declare-call.js";
-import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../client-types.js";
-import type { CompareAndSwapOptions, PutOptions } from "../engine-client.js";
-import { traced } from "../traced.js";
-import { AbstractKvClient } from "./abstract-kv-client.js";
-import type { Backend } from "./backend.js";
-import type { KvOutcome, KvWriteOutcome, WriteOptions } from "./kv-port.js";
-import { isLease, leaseIdOf } from "./lease.js";
-import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
-import { txnCommand, txnParts } from "./txn-steps.js";
+import { EngineError } from "../../../base/errors.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import type { KvCommand } from "../../../wire/codec/kv-command.ts";
+import { LENT_BYTES_MIN, lenderOf } from "../../../wire/codec/lent-commands.ts";
+import { encodePut, type LeasePutCommand } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeCompareAndSwap, encodeDelete } from "../../../wire/codec/write-command-encoder.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { briefCopy, expectedArgument, keyArgument, valueArgument } from "../argument-bytes.ts";
+import { isBoolean, isNumber } from "../arguments/checks.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
+import { type Bytes, CALL_CHECKS, type CallOptions, type PutResult } from "../client-types.ts";
+import type { CompareAndSwapOptions, PutOptions } from "../engine-client.ts";
+import { traced } from "../traced.ts";
+import { AbstractKvClient } from "./abstract-kv-client.ts";
+import type { Backend } from "./backend.ts";
+import type { KvOutcome, KvWriteOutcome, WriteOptions } from "./kv-port.ts";
+import { isLease, leaseIdOf } from "./lease.ts";
+import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.ts";
+import { txnCommand, txnParts } from "./txn-steps.ts";
 
 /** Checks the options of `put` for all clients. @internal */
 export const checkPut = declareOptions<PutOptions>("put", {

@@ -1,16 +1,13 @@
-import {
-  decodeWriteCommand,
-  type Enqueue,
-  encodeDelete,
-  encodeEnqueue,
-  type TxnCommand,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { keyArgument } from "../argument-bytes.js";
-import type { CallOptions } from "../client-types.js";
-import type { AbstractKvClient } from "./abstract-kv-client.js";
-import { commandSlab, EncodingClient, existed } from "./encoding-client.js";
-import type { KvOutcome, WriteOptions } from "./kv-port.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type Enqueue, encodeEnqueue } from "../../../wire/codec/enqueue-encoder.ts";
+import type { TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { encodeDelete } from "../../../wire/codec/write-command-encoder.ts";
+import { keyArgument } from "../argument-bytes.ts";
+import type { CallOptions } from "../client-types.ts";
+import type { AbstractKvClient } from "./abstract-kv-client.ts";
+import { commandSlab, EncodingClient, existed } from "./encoding-client.ts";
+import type { KvOutcome, WriteOptions } from "./kv-port.ts";
 
 /** The revision that created a queue's new key, and the number of keys in the queue. @internal */
 export interface Enqueued {

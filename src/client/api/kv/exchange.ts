@@ -1,13 +1,14 @@
+import { EngineError } from "../../../base/errors.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
 import {
   type ExchangeCommand,
   type ExchangeResult,
-  encodeExchangeWrite,
   exchangeResultIn,
-} from "@d-engine/codec/internal";
-import { type CancelSignal, EngineError } from "@d-engine/core";
-import type { CallOptions } from "../client-types.js";
-import { encodingFailure } from "./encoding-client.js";
-import type { WritePort } from "./kv-port.js";
+} from "../../../wire/codec/exchange.ts";
+import { encodeExchangeWrite } from "../../../wire/codec/exchange-encoder.ts";
+import type { CallOptions } from "../client-types.ts";
+import { encodingFailure } from "./encoding-client.ts";
+import type { WritePort } from "./kv-port.ts";
 
 /** An exchange whose keys and values are ordinary text. @internal */
 export type Exchange = ExchangeCommand<string>;

@@ -1,11 +1,11 @@
-import type { CallOptions, ReadOptions } from "../client-types.js";
-import type { KeySelection } from "../key-selection.js";
-import type { ClientSession } from "../sessions/client-session.js";
-import type { SessionOptions } from "../sessions/session-options.js";
-import type { Watch, WatchOptions } from "../watch-types.js";
-import type { GrantOptions, Lease, LeaseStatus, TimeToLiveOptions } from "./lease.js";
-import type { KeyRange, PagesOptions, RangeOptions } from "./range.js";
-import type { Txn } from "./txn.js";
+import type { CallOptions, ReadOptions } from "../client-types.ts";
+import type { KeySelection } from "../key-selection.ts";
+import type { ClientSession } from "../sessions/client-session.ts";
+import type { SessionOptions } from "../sessions/session-options.ts";
+import type { Watch, WatchOptions } from "../watch-types.ts";
+import type { GrantOptions, Lease, LeaseStatus, TimeToLiveOptions } from "./lease.ts";
+import type { KeyRange, PagesOptions, RangeOptions } from "./range.ts";
+import type { Txn } from "./txn.ts";
 
 /** Operations beyond single keys: ranges, historical reads, transactions, leases and watches. */
 export interface KvOperations {

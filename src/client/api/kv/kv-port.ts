@@ -1,5 +1,10 @@
-import type { CommandResult, KvCommand, KvQuery, KvQueryResult } from "@d-engine/codec";
-import type { CallOptions, ReadOptions } from "../client-types.js";
+import type {
+  CommandResult,
+  KvCommand,
+  KvQuery,
+  KvQueryResult,
+} from "../../../wire/codec/kv-command.ts";
+import type { CallOptions, ReadOptions } from "../client-types.ts";
 
 /** The outcome of a command. @internal */
 export interface KvOutcome {

@@ -1,4 +1,5 @@
-import { type Clock, ClockWatch, type Timer } from "@d-engine/core";
+import { ClockWatch } from "../../../base/clock-watch.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
 
 /** The shortest interval between checks for a system suspend while there are listeners. */
 const pollIntervalMs = 250;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { ManualClock } from "../../../../storage/src/testing/manual-clock.js";
-import { Lease, type LeaseSetup } from "./lease.js";
+import { ManualClock } from "../../../store/storage/testing/manual-clock.ts";
+import { Lease, type LeaseSetup } from "./lease.ts";
 
 /** Returns a lease of ten seconds whose renewals get no response, and the times at which they are sent. */
 function leaseOf(clock: ManualClock, setup: Partial<LeaseSetup>) {

@@ -1,12 +1,13 @@
-import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/core";
-import { checkOf, isBoolean, isNumber } from "../arguments/checks.js";
-import { declareOptions } from "../arguments/declare-call.js";
-import { CALL_CHECKS, type CallOptions, READ_CHECKS, type ReadOptions } from "../client-types.js";
-import { restacked, traced } from "../traced.js";
-import type { KvPort } from "./kv-port.js";
-import { LeaseTime } from "./lease-time.js";
-import { RELEASE_TIMEOUT_MS } from "./release.js";
-import type { StandbyRenewal } from "./standby.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { checkOf, isBoolean, isNumber } from "../arguments/checks.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions, READ_CHECKS, type ReadOptions } from "../client-types.ts";
+import { restacked, traced } from "../traced.ts";
+import type { KvPort } from "./kv-port.ts";
+import { LeaseTime } from "./lease-time.ts";
+import { RELEASE_TIMEOUT_MS } from "./release.ts";
+import type { StandbyRenewal } from "./standby.ts";
 
 /** The status of a lease. */
 export interface LeaseStatus {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type RangeOptions, rangeQuery, toRangeResult } from "./range.js";
+import { type RangeOptions, rangeQuery, toRangeResult } from "./range.ts";
 
 const prefix = { prefix: "a/" };
 const answer = { kind: "range", entries: [], count: 3, more: false, revision: 7 } as const;

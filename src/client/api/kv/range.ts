@@ -1,3 +1,4 @@
+import { EngineError } from "../../../base/errors.ts";
 import type {
   KvPair,
   KvQueryResult,
@@ -5,13 +6,12 @@ import type {
   RangeResult,
   RangeSelection,
   SelectiveRangeQuery,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { type FieldChecks, isBoolean, isInteger, isOneOf } from "../arguments/checks.js";
-import { declareOptions } from "../arguments/declare-call.js";
-import { READ_CHECKS, type ReadOptions } from "../client-types.js";
-import { briefSpanOf, type KeySelection } from "../key-selection.js";
-import type { KeyRecord } from "../watch-types.js";
+} from "../../../wire/codec/kv-command.ts";
+import { type FieldChecks, isBoolean, isInteger, isOneOf } from "../arguments/checks.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
+import { READ_CHECKS, type ReadOptions } from "../client-types.ts";
+import { briefSpanOf, type KeySelection } from "../key-selection.ts";
+import type { KeyRecord } from "../watch-types.ts";
 
 /** Options that control which keys and fields a range read returns. @internal */
 export interface RangeShape {

@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
-import { checkOf } from "../arguments/checks.js";
-import type { PutOptions } from "../engine-client.js";
-import type { Lease } from "./lease.js";
+import { EngineError } from "../../../base/errors.ts";
+import { checkOf } from "../arguments/checks.ts";
+import type { PutOptions } from "../engine-client.ts";
+import type { Lease } from "./lease.ts";
 
 /**
  * Validates an optional TTL. Throws `INVALID_REQUEST` unless it is a positive integer.

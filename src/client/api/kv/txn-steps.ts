@@ -1,23 +1,24 @@
+import { EngineError } from "../../../base/errors.ts";
+import { assertNever } from "../../../base/invariant.ts";
 import type {
   Compare,
   CompareResult,
-  PutCommand,
   RangeResult,
   TxnCommand,
   TxnOperation,
   TxnOperationResult,
   TxnResult,
-} from "@d-engine/codec";
-import { assertNever, EngineError } from "@d-engine/core";
-import { briefCopy } from "../argument-bytes.js";
-import { isAnything, isBoolean, isNumber } from "../arguments/checks.js";
-import { declareOptions } from "../arguments/declare-call.js";
-import type { Bytes } from "../client-types.js";
-import { briefSpanOf, type KeySelection } from "../key-selection.js";
-import { toBytes } from "../to-bytes.js";
-import type { Rereads } from "./cut-off-ranges.js";
-import { type KeyRange, keyRangeOf, type RangeShape, SHAPE_CHECKS, shapedRange } from "./range.js";
-import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.js";
+} from "../../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import { briefCopy } from "../argument-bytes.ts";
+import { isAnything, isBoolean, isNumber } from "../arguments/checks.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
+import type { Bytes } from "../client-types.ts";
+import { briefSpanOf, type KeySelection } from "../key-selection.ts";
+import { toBytes } from "../to-bytes.ts";
+import type { Rereads } from "./cut-off-ranges.ts";
+import { type KeyRange, keyRangeOf, type RangeShape, SHAPE_CHECKS, shapedRange } from "./range.ts";
+import { checkKeepLease, checkTtl, expiresAtOf, isTime } from "./ttl.ts";
 
 /** A comparison in a transaction condition. A plain value tests for equality. */
 export type Test<Value> =

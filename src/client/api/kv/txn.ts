@@ -1,9 +1,9 @@
-import { type TurnClaim, withTurnClaim } from "@d-engine/codec/internal";
-import { EngineError } from "@d-engine/core";
-import { declareOptions } from "../arguments/declare-call.js";
-import { CALL_CHECKS, type CallOptions } from "../client-types.js";
-import { hasCutOffRange, hasRangeStep, rereadCutOffRanges } from "./cut-off-ranges.js";
-import type { KvPort } from "./kv-port.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type TurnClaim, withTurnClaim } from "../../../wire/codec/turn-claim.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
+import { hasCutOffRange, hasRangeStep, rereadCutOffRanges } from "./cut-off-ranges.ts";
+import type { KvPort } from "./kv-port.ts";
 import {
   checkTxnParts,
   stepResultsOf,
@@ -13,7 +13,7 @@ import {
   type TxnStep,
   txnCommand,
   txnParts,
-} from "./txn-steps.js";
+} from "./txn-steps.ts";
 
 const checkCommit = declareOptions<CallOptions>("commit", CALL_CHECKS);
 

@@ -1,19 +1,22 @@
 import { setMaxListeners } from "node:events";
-import { encodeKvWrite, withSession } from "@d-engine/codec";
-import { type Clock, checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CallOptions } from "../client-types.js";
-import type { EngineClient } from "../engine-client.js";
-import type { AbstractKvClient } from "../kv/abstract-kv-client.js";
-import { backendOver } from "../kv/backend.js";
-import { BackendClient } from "../kv/backend-client.js";
-import type { KvWriteOutcome } from "../kv/kv-port.js";
-import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
-import { endsWhileAnswered } from "./ends-while-answered.js";
-import { isOutcomeOfProbe, isRefusedForContent, PROBE } from "./probe.js";
-import { attemptMs, pausesFromNow, type RepeatOptions, repeat } from "./repeat.js";
-import { SessionKeeper, sessionExpired } from "./session-keeper.js";
-import type { SessionOptions } from "./session-options.js";
-import { SessionWindow } from "./session-window.js";
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { encodeKvWrite, withSession } from "../../../wire/codec/write-marks.ts";
+import type { CallOptions } from "../client-types.ts";
+import type { EngineClient } from "../engine-client.ts";
+import type { AbstractKvClient } from "../kv/abstract-kv-client.ts";
+import { backendOver } from "../kv/backend.ts";
+import { BackendClient } from "../kv/backend-client.ts";
+import type { KvWriteOutcome } from "../kv/kv-port.ts";
+import { RELEASE_TIMEOUT_MS } from "../kv/release.ts";
+import { endsWhileAnswered } from "./ends-while-answered.ts";
+import { isOutcomeOfProbe, isRefusedForContent, PROBE } from "./probe.ts";
+import { attemptMs, pausesFromNow, type RepeatOptions, repeat } from "./repeat.ts";
+import { SessionKeeper, sessionExpired } from "./session-keeper.ts";
+import type { SessionOptions } from "./session-options.ts";
+import { SessionWindow } from "./session-window.ts";
 
 export interface ClientSessionSetup {
   readonly client: AbstractKvClient;

@@ -1,6 +1,8 @@
-import { type Clock, type EngineErrorCode, isEngineError, sleep } from "@d-engine/core";
-import type { EngineClient } from "../engine-client.js";
-import { RELEASE_TIMEOUT_MS } from "../kv/release.js";
+import { type EngineErrorCode, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { EngineClient } from "../engine-client.ts";
+import { RELEASE_TIMEOUT_MS } from "../kv/release.ts";
 
 /** How long `close` waits for in-flight work. */
 const endMsMax = 5_000;

@@ -1,13 +1,9 @@
-import {
-  abortable,
-  type Clock,
-  checkTimeout,
-  EngineError,
-  isEngineError,
-  type Timer,
-} from "@d-engine/core";
-import type { CallOptions } from "../client-types.js";
-import type { ClientSession } from "./client-session.js";
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { abortable } from "../../../base/timing/sleep.ts";
+import type { CallOptions } from "../client-types.ts";
+import type { ClientSession } from "./client-session.ts";
 
 export interface LazySessionSetup {
   readonly clock: Clock;

@@ -1,9 +1,11 @@
-import { type Clock, checkTimeout, EngineError } from "@d-engine/core";
-import type { AbstractKvClient } from "../kv/abstract-kv-client.js";
-import { checkTtl } from "../kv/ttl.js";
-import { ClientSession } from "./client-session.js";
-import { pausesFromNow, repeat } from "./repeat.js";
-import { checkOpenSession, SESSION_DEFAULTS, type SessionOptions } from "./session-options.js";
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { AbstractKvClient } from "../kv/abstract-kv-client.ts";
+import { checkTtl } from "../kv/ttl.ts";
+import { ClientSession } from "./client-session.ts";
+import { pausesFromNow, repeat } from "./repeat.ts";
+import { checkOpenSession, SESSION_DEFAULTS, type SessionOptions } from "./session-options.ts";
 
 /** Maximum number of open sessions per client. */
 const sessionsMax = 1_000;

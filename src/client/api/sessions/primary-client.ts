@@ -1,7 +1,7 @@
-import { BackendClient } from "../kv/backend-client.js";
-import type { ClientSession } from "./client-session.js";
-import { openSession } from "./open-session.js";
-import type { SessionOptions } from "./session-options.js";
+import { BackendClient } from "../kv/backend-client.ts";
+import type { ClientSession } from "./client-session.ts";
+import { openSession } from "./open-session.ts";
+import type { SessionOptions } from "./session-options.ts";
 
 /**
  * A client that is not itself a session. `BackendClient` cannot open sessions, because

@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
 import { expect, it, vi } from "vitest";
-import { fillStore, testEngine } from "../../../../jobs/test/engine-bed.js";
+import { fillStore, testEngine } from "../../../../test/jobs/engine-bed.ts";
+import { EngineError } from "../../../base/errors.ts";
 
 const lost = new EngineError("OUTCOME_UNKNOWN", "the response was lost");
 

@@ -1,9 +1,11 @@
-import { encodeKvWrite, type SessionMark, type TxnCommand, withSession } from "@d-engine/codec";
-import { type Clock, type EngineError, isEngineError } from "@d-engine/core";
-import { commandSlab } from "../kv/encoding-client.js";
-import type { KvOutcome, KvWriteOutcome, WritePort } from "../kv/kv-port.js";
-import { isFull } from "../retry.js";
-import { repeat } from "./repeat.js";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { SessionMark, TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { encodeKvWrite, withSession } from "../../../wire/codec/write-marks.ts";
+import { commandSlab } from "../kv/encoding-client.ts";
+import type { KvOutcome, KvWriteOutcome, WritePort } from "../kv/kv-port.ts";
+import { isFull } from "../retry.ts";
+import { repeat } from "./repeat.ts";
 
 /*
  * A leader checks a write before it looks at its session. So if a resent write is refused, an earlier

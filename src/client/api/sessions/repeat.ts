@@ -1,12 +1,8 @@
-import {
-  type Clock,
-  EngineError,
-  type EngineErrorCode,
-  isEngineError,
-  sleep,
-} from "@d-engine/core";
-import type { Standby } from "../kv/standby.js";
-import { isStoreFull, RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS, retriesAfter } from "../retry.js";
+import { EngineError, type EngineErrorCode, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { Standby } from "../kv/standby.ts";
+import { isStoreFull, RETRY_PAUSE_FIRST_MS, RETRY_PAUSE_MAX_MS, retriesAfter } from "../retry.ts";
 
 export interface RepeatOptions {
   readonly clock: Clock;

@@ -1,7 +1,8 @@
-import { type Clock, EngineError, isEngineError, type Timer } from "@d-engine/core";
-import type { KvPort } from "../kv/kv-port.js";
-import { LeaseTime } from "../kv/lease-time.js";
-import type { StandbyRenewal } from "../kv/standby.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { KvPort } from "../kv/kv-port.ts";
+import { LeaseTime } from "../kv/lease-time.ts";
+import type { StandbyRenewal } from "../kv/standby.ts";
 
 export interface SessionKeeperSetup {
   readonly port: KvPort;

@@ -1,6 +1,6 @@
-import { isNumber } from "../arguments/checks.js";
-import { declareOptions } from "../arguments/declare-call.js";
-import { CALL_CHECKS, type CallOptions } from "../client-types.js";
+import { isNumber } from "../arguments/checks.ts";
+import { declareOptions } from "../arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
 
 /** Options for `openSession`. `timeoutMs` and `signal` apply only to opening the session. */
 export interface SessionOptions extends CallOptions {

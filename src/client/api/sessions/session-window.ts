@@ -1,4 +1,5 @@
-import { type Clock, EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
 
 /**
  * Maximum number of unacknowledged writes per session, which is how many results the store keeps

@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
-import { client, create, fromBinary, toBinary } from "@d-engine/proto";
-import { afterPrefix, compareBytes } from "../../api/key-selection.js";
-import type { KeyRecord, WatchEvent } from "../../api/watch-types.js";
-import type { WatchInput } from "../../protocol/watch-messages.js";
-import { safeNumber } from "../../protocol/wire-messages.js";
-import { unreported } from "./unreported.js";
+import { EngineError } from "../../../base/errors.ts";
+import { client, create, fromBinary, toBinary } from "../../../wire/proto/index.ts";
+import { afterPrefix, compareBytes } from "../../api/key-selection.ts";
+import type { KeyRecord, WatchEvent } from "../../api/watch-types.ts";
+import type { WatchInput } from "../../protocol/watch-messages.ts";
+import { safeNumber } from "../../protocol/wire-messages.ts";
+import { unreported } from "./unreported.ts";
 
 type Creation = WatchInput & { readonly kind: "create" };
 

@@ -1,10 +1,10 @@
-import { client } from "@d-engine/proto";
-import type { CallEnd, OpenCall } from "@d-engine/rpc";
-import { pathOf } from "@d-engine/rpc";
-import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
-import { sessionNumberOf } from "../../protocol/wire-errors.js";
-import { decodeWatchResponse, encodeWatchRequest } from "./contract-watch-wire.js";
-import type { CallTarget } from "./own-services.js";
+import { client } from "../../../wire/proto/index.ts";
+import type { CallEnd, OpenCall } from "../../../wire/rpc/call-types.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.ts";
+import { sessionNumberOf } from "../../protocol/wire-errors.ts";
+import { decodeWatchResponse, encodeWatchRequest } from "./contract-watch-wire.ts";
+import type { CallTarget } from "./own-services.ts";
 
 export type WatchCreation = WatchInput & { readonly kind: "create" };
 

@@ -1,12 +1,17 @@
-import { client, create, toBinary } from "@d-engine/proto";
-import type { CallChannel, CallListener, CallStart, OpenCall } from "@d-engine/rpc";
-import { CALL_STATUS } from "@d-engine/rpc";
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../../../../node/src/driver/testing/virtual-clock.js";
-import type { TransportFailure } from "../../protocol/client-transport.js";
-import type { WatchOutput } from "../../protocol/watch-messages.js";
-import { sessionNumberOf } from "../../protocol/wire-errors.js";
-import { ContractWatches } from "./contract-watches.js";
+import { VirtualClock } from "../../../member/node/driver/testing/virtual-clock.ts";
+import { client, create, toBinary } from "../../../wire/proto/index.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type {
+  CallChannel,
+  CallListener,
+  CallStart,
+  OpenCall,
+} from "../../../wire/rpc/call-types.ts";
+import type { TransportFailure } from "../../protocol/client-transport.ts";
+import type { WatchOutput } from "../../protocol/watch-messages.ts";
+import { sessionNumberOf } from "../../protocol/wire-errors.ts";
+import { ContractWatches } from "./contract-watches.ts";
 
 const { PUT, CANCELED, PROGRESS } = client.WatchEventType;
 const metadata = { get: () => [] };

@@ -1,15 +1,17 @@
-import { assertNever, isEngineError } from "@d-engine/core";
-import { cluster } from "@d-engine/proto";
-import type { CallEnd } from "@d-engine/rpc";
-import { CALL_STATUS, pathOf } from "@d-engine/rpc";
-import { askNode } from "../../protocol/ask-node.js";
-import { failureOfStatus } from "../../protocol/call-failure.js";
-import type { TransportFailure } from "../../protocol/client-transport.js";
-import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
-import { sessionNumberOf } from "../../protocol/wire-errors.js";
-import type { InboundSource } from "../inbound-stream.js";
-import { ContractWatch, type WatchCreation } from "./contract-watch.js";
-import { type CallTarget, unsupported } from "./own-services.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import { cluster } from "../../../wire/proto/index.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallEnd } from "../../../wire/rpc/call-types.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import { askNode } from "../../protocol/ask-node.ts";
+import { failureOfStatus } from "../../protocol/call-failure.ts";
+import type { TransportFailure } from "../../protocol/client-transport.ts";
+import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.ts";
+import { sessionNumberOf } from "../../protocol/wire-errors.ts";
+import type { InboundSource } from "../inbound-stream.ts";
+import { ContractWatch, type WatchCreation } from "./contract-watch.ts";
+import { type CallTarget, unsupported } from "./own-services.ts";
 
 export interface ContractWatchesSetup extends CallTarget {
   /** Fetches a cluster revision that includes every write acknowledged before the call. */

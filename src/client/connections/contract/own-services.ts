@@ -1,9 +1,9 @@
-import type { Clock } from "@d-engine/core";
-import { kvService } from "@d-engine/proto";
-import type { CallChannel, CallHeaders } from "@d-engine/rpc";
-import { pathOf } from "@d-engine/rpc";
-import { askNode } from "../../protocol/ask-node.js";
-import type { TransportCallOptions, TransportFailure } from "../../protocol/client-transport.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { kvService } from "../../../wire/proto/index.ts";
+import type { CallChannel, CallHeaders } from "../../../wire/rpc/call-types.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import { askNode } from "../../protocol/ask-node.ts";
+import type { TransportCallOptions, TransportFailure } from "../../protocol/client-transport.ts";
 
 /** Everything needed to call one node. */
 export interface CallTarget {

@@ -1,16 +1,16 @@
-import { decodeWriteCommand } from "@d-engine/codec";
-import { askNode } from "../../protocol/ask-node.js";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { askNode } from "../../protocol/ask-node.ts";
 import type {
   TransportAnswer,
   TransportCallOptions,
   TransportFailure,
   TransportRequest,
   TransportRequestOf,
-} from "../../protocol/client-transport.js";
-import { UNARY_PATHS, unaryAnswer } from "../../protocol/unary-call.js";
-import { encodeRequest } from "../../protocol/wire-messages.js";
-import { type CallTarget, OwnServices, unsupported } from "./own-services.js";
-import { unreported } from "./unreported.js";
+} from "../../protocol/client-transport.ts";
+import { UNARY_PATHS, unaryAnswer } from "../../protocol/unary-call.ts";
+import { encodeRequest } from "../../protocol/wire-messages.ts";
+import { type CallTarget, OwnServices, unsupported } from "./own-services.ts";
+import { unreported } from "./unreported.ts";
 
 /**
  * Unary calls to any server that implements the upstream d-engine API. A request that needs an

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
 
 /**
  * A single timer that fires at the earliest of many deadlines. Obsolete deadlines are not removed,

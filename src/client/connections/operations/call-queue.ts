@@ -1,4 +1,4 @@
-import type { OperationCall } from "./operation-call.js";
+import type { OperationCall } from "./operation-call.ts";
 
 /** A FIFO queue of unsent calls. Calls that end while queued are skipped and dropped. */
 export class CallQueue {

@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../base/ports/clock.ts";
 
 /** Fewer calls than this are not worth a message of their own. */
 const callsMin = 8;

@@ -1,20 +1,20 @@
-import {
-  type DecodedSessionResult,
-  type SessionFailure,
-  type SessionOperation,
-  type SessionScanEntry,
-  sessionOperationSize,
-} from "@d-engine/codec";
-import { isWaitingExchange } from "@d-engine/codec/internal";
-import { isEngineError } from "@d-engine/core";
+import { isEngineError } from "../../../base/errors.ts";
+import { isWaitingExchange } from "../../../wire/codec/exchange-encoder.ts";
+import type {
+  DecodedSessionResult,
+  SessionFailure,
+  SessionOperation,
+  SessionScanEntry,
+} from "../../../wire/codec/session-message.ts";
+import { sessionOperationSize } from "../../../wire/codec/session-request-encoder.ts";
 import type {
   TransportAnswer,
   TransportCallOptions,
   TransportFailure,
   TransportRequest,
-} from "../../protocol/client-transport.js";
-import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.js";
-import { decodeQuery, policyOf } from "../../protocol/wire-messages.js";
+} from "../../protocol/client-transport.ts";
+import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.ts";
+import { decodeQuery, policyOf } from "../../protocol/wire-messages.ts";
 
 /** The requests that an operation stream can carry. */
 export type OperationRequest = Exclude<TransportRequest, { readonly kind: "metadata" }>;

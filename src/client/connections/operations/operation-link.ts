@@ -1,9 +1,11 @@
-import { backoffMs, type Clock, type Random } from "@d-engine/core";
-import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.js";
-import type { MakeCall, OperationRequest } from "./operation-call.js";
-import { OperationStream, type OperationStreamOptions } from "./operation-stream.js";
-import type { OperationStreamEnd } from "./operation-stream-end.js";
-import type { OpenRequest } from "./request-stream.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import { backoffMs } from "../../../base/timing/backoff.ts";
+import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.ts";
+import type { MakeCall, OperationRequest } from "./operation-call.ts";
+import { OperationStream, type OperationStreamOptions } from "./operation-stream.ts";
+import type { OperationStreamEnd } from "./operation-stream-end.ts";
+import type { OpenRequest } from "./request-stream.ts";
 
 export interface OperationLinkSetup {
   readonly address: string;

@@ -1,6 +1,6 @@
-import type { CallEnd } from "@d-engine/rpc";
-import { CALL_STATUS } from "@d-engine/rpc";
-import { describeEnd } from "../../protocol/describe-end.js";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallEnd } from "../../../wire/rpc/call-types.ts";
+import { describeEnd } from "../../protocol/describe-end.ts";
 
 /**
  * How an operation stream ended.

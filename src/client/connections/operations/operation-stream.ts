@@ -1,21 +1,24 @@
-import { CodecError, decodeSessionResponse, type SessionOperation, Slab } from "@d-engine/codec";
-import type { Clock } from "@d-engine/core";
-import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.js";
-import type { RequestLimits } from "../request-limits.js";
-import { Alarm } from "./alarm.js";
-import { CallQueue } from "./call-queue.js";
-import { EarlyFlush } from "./early-flush.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import type { SessionOperation } from "../../../wire/codec/session-message.ts";
+import { decodeSessionResponse } from "../../../wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import type { TransportAnswer, TransportCallOptions } from "../../protocol/client-transport.ts";
+import type { RequestLimits } from "../request-limits.ts";
+import { Alarm } from "./alarm.ts";
+import { CallQueue } from "./call-queue.ts";
+import { EarlyFlush } from "./early-flush.ts";
 import {
   type MakeCall,
   OperationCall,
   type OperationCallOwner,
   type OperationRequest,
-} from "./operation-call.js";
-import type { OperationStreamEnd } from "./operation-stream-end.js";
-import type { OpenRequest, RequestStream } from "./request-stream.js";
-import { StreamRotation } from "./stream-rotation.js";
-import { Watchdog } from "./watchdog.js";
-import { WriteOrder } from "./write-order.js";
+} from "./operation-call.ts";
+import type { OperationStreamEnd } from "./operation-stream-end.ts";
+import type { OpenRequest, RequestStream } from "./request-stream.ts";
+import { StreamRotation } from "./stream-rotation.ts";
+import { Watchdog } from "./watchdog.ts";
+import { WriteOrder } from "./write-order.ts";
 
 export interface OperationStreamOptions {
   /** Timeout for the node's hello (handshake) message. */

@@ -1,8 +1,14 @@
-import { encodeSessionRequest, type SessionOperation, type SessionWindow } from "@d-engine/codec";
-import type { CallEnd, CallListener, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
-import { MESSAGE_PREFIX_BYTES } from "@d-engine/rpc/http2";
-import { isProxied, type RequestLimits } from "../request-limits.js";
-import type { OperationCall } from "./operation-call.js";
+import type { SessionOperation, SessionWindow } from "../../../wire/codec/session-message.ts";
+import { encodeSessionRequest } from "../../../wire/codec/session-request-encoder.ts";
+import type {
+  CallEnd,
+  CallListener,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../../wire/rpc/call-types.ts";
+import { MESSAGE_PREFIX_BYTES } from "../../../wire/rpc/http2/message-reader.ts";
+import { isProxied, type RequestLimits } from "../request-limits.ts";
+import type { OperationCall } from "./operation-call.ts";
 
 /** Starts one HTTP/2 request of an operation stream. `onHeaders` receives the response headers. */
 export type OpenRequest = (

@@ -1,6 +1,6 @@
-import type { Clock } from "@d-engine/core";
-import { type OperationStreamEnd, operationStreamEndOf } from "./operation-stream-end.js";
-import { RequestStream, type RequestStreamSetup } from "./request-stream.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { type OperationStreamEnd, operationStreamEndOf } from "./operation-stream-end.ts";
+import { RequestStream, type RequestStreamSetup } from "./request-stream.ts";
 
 export interface StreamRotationSetup extends Omit<RequestStreamSetup, "onEnd"> {
   /** Used in error messages. */

@@ -1,4 +1,4 @@
-import type { CallQueue } from "./call-queue.js";
+import type { CallQueue } from "./call-queue.ts";
 
 /**
  * Keeps the writes of an operation stream in order. A node orders writes only within one HTTP/2

@@ -1,14 +1,16 @@
-import { checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { CallHeaders, NodeChannel } from "@d-engine/rpc";
-import type { CallOptions } from "../../api/client-types.js";
-import { decideRetry, type OperationKind } from "../../api/retry.js";
-import type { ResolvedConnectOptions } from "../../connections/connect-options.js";
-import type { ConnectionPorts } from "../../connections/connection-ports.js";
-import { headersOf, lacksToken, type TokenSource } from "../../connections/credentials.js";
-import { askNode } from "../../protocol/ask-node.js";
-import type { TransportFailure } from "../../protocol/client-transport.js";
-import { LeaderCache, type Route } from "../../routing/leader-cache.js";
-import { errorOfFailure, finalError } from "../../routing/retrying-caller.js";
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { CallHeaders, NodeChannel } from "../../../wire/rpc/call-types.ts";
+import type { CallOptions } from "../../api/client-types.ts";
+import { decideRetry, type OperationKind } from "../../api/retry.ts";
+import type { ResolvedConnectOptions } from "../../connections/connect-options.ts";
+import type { ConnectionPorts } from "../../connections/connection-ports.ts";
+import { headersOf, lacksToken, type TokenSource } from "../../connections/credentials.ts";
+import { askNode } from "../../protocol/ask-node.ts";
+import type { TransportFailure } from "../../protocol/client-transport.ts";
+import { LeaderCache, type Route } from "../../routing/leader-cache.ts";
+import { errorOfFailure, finalError } from "../../routing/retrying-caller.ts";
 
 export interface AdminCall<T> {
   readonly operation: OperationKind;

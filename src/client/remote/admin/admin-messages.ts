@@ -1,12 +1,6 @@
-import {
-  EngineError,
-  logIndex,
-  type MembershipChange,
-  type NodeId,
-  type NodeStatus,
-  nodeId,
-  term,
-} from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import { logIndex, type NodeId, nodeId, term } from "../../../base/ids.ts";
+import type { MembershipChange, NodeStatus } from "../../../raft/entry.ts";
 import {
   admin,
   cluster,
@@ -16,8 +10,8 @@ import {
   fromBinary,
   type MessageShape,
   toBinary,
-} from "@d-engine/proto";
-import { parseHostPort } from "@d-engine/rpc";
+} from "../../../wire/proto/index.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
 import type {
   BackedUp,
   DivergenceReport,
@@ -27,10 +21,10 @@ import type {
   SnapshotInfo,
   Verification,
   VerifiedMember,
-} from "../../api/admin/cluster-admin.js";
-import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.js";
-import { roleOfWire } from "../../protocol/wire-messages.js";
-import { usageOf } from "./space-messages.js";
+} from "../../api/admin/cluster-admin.ts";
+import { engineCodeOfSessionNumber, leaderHintOf } from "../../protocol/wire-errors.ts";
+import { roleOfWire } from "../../protocol/wire-messages.ts";
+import { usageOf } from "./space-messages.ts";
 
 /** Validates a new member and builds the change that adds it. @internal */
 export function additionOf({ id, address, status = "promotable" }: NewMember): MembershipChange {

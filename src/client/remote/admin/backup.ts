@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import { encodeSnapshotRecords } from "@d-engine/codec";
-import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
+import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
 
 /**
  * A backup is a snapshot file plus a final seal record that holds the SHA-256 of all preceding

@@ -1,7 +1,7 @@
-import { admin, create, toBinary } from "@d-engine/proto";
-import type { CallListener } from "@d-engine/rpc";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { downloadFrom } from "./download.js";
+import { admin, create, toBinary } from "../../../wire/proto/index.ts";
+import type { CallListener } from "../../../wire/rpc/call-types.ts";
+import { downloadFrom } from "./download.ts";
 
 const minuteMs = 60_000;
 const snapshot = { lastIncluded: { term: 1n, index: 9n }, checksum: new Uint8Array(32) };

@@ -1,13 +1,15 @@
-import { type Clock, EngineError } from "@d-engine/core";
-import { admin } from "@d-engine/proto";
-import type { CallEnd, CallListener, OpenCall } from "@d-engine/rpc";
-import { CALL_STATUS, pathOf } from "@d-engine/rpc";
-import type { SnapshotOptions } from "../../api/admin/cluster-admin.js";
-import { InboundStream } from "../../connections/inbound-stream.js";
-import { failureOfStatus } from "../../protocol/call-failure.js";
-import { errorOfFailure } from "../../routing/retrying-caller.js";
-import type { AdminCaller } from "./admin-caller.js";
-import { decodePiece, encodeDownloadRequest, infoOf } from "./admin-messages.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { admin } from "../../../wire/proto/index.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallEnd, CallListener, OpenCall } from "../../../wire/rpc/call-types.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import type { SnapshotOptions } from "../../api/admin/cluster-admin.ts";
+import { InboundStream } from "../../connections/inbound-stream.ts";
+import { failureOfStatus } from "../../protocol/call-failure.ts";
+import { errorOfFailure } from "../../routing/retrying-caller.ts";
+import type { AdminCaller } from "./admin-caller.ts";
+import { decodePiece, encodeDownloadRequest, infoOf } from "./admin-messages.ts";
 
 /** A download that has begun fails after this long without data. */
 const silenceMs = 120_000;

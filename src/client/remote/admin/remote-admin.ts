@@ -1,7 +1,7 @@
-import type { MembershipChange } from "@d-engine/core";
-import { admin, cluster } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
-import { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "../../api/admin/admin-calls.js";
+import type { MembershipChange } from "../../../raft/entry.ts";
+import { admin, cluster } from "../../../wire/proto/index.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "../../api/admin/admin-calls.ts";
 import type {
   BackedUp,
   BackUpOptions,
@@ -15,13 +15,13 @@ import type {
   SnapshotInfo,
   SnapshotOptions,
   Verification,
-} from "../../api/admin/cluster-admin.js";
+} from "../../api/admin/cluster-admin.ts";
 import {
   compactRevisionOf,
   keyRequestOf,
   listRequestOf,
   spaceRequestOf,
-} from "../../api/admin/space-requests.js";
+} from "../../api/admin/space-requests.ts";
 import type {
   Compacted,
   CompactOptions,
@@ -31,19 +31,19 @@ import type {
   ListKeysOptions,
   SpaceOptions,
   SpaceReport,
-} from "../../api/admin/space-types.js";
-import type { Bytes, CallOptions } from "../../api/client-types.js";
+} from "../../api/admin/space-types.ts";
+import type { Bytes, CallOptions } from "../../api/client-types.ts";
 import {
   type ConnectOptions,
   type ResolvedConnectOptions,
   resolveConnectOptions,
-} from "../../connections/connect-options.js";
-import type { ConnectionPorts } from "../../connections/connection-ports.js";
-import { clusterPorts } from "../../connections/default-ports.js";
-import { decodeAnswer, encodeRequest } from "../../protocol/wire-messages.js";
-import { leaderOf } from "../../routing/discovery.js";
-import type { Route } from "../../routing/leader-cache.js";
-import { AdminCaller } from "./admin-caller.js";
+} from "../../connections/connect-options.ts";
+import type { ConnectionPorts } from "../../connections/connection-ports.ts";
+import { clusterPorts } from "../../connections/default-ports.ts";
+import { decodeAnswer, encodeRequest } from "../../protocol/wire-messages.ts";
+import { leaderOf } from "../../routing/discovery.ts";
+import type { Route } from "../../routing/leader-cache.ts";
+import { AdminCaller } from "./admin-caller.ts";
 import {
   additionOf,
   checkedId,
@@ -58,11 +58,11 @@ import {
   encodeTransfer,
   promotionOf,
   removalOf,
-} from "./admin-messages.js";
-import { sealedBackup } from "./backup.js";
-import { downloadFrom } from "./download.js";
-import { replaceMember } from "./replace-member.js";
-import { SpaceCalls } from "./space-calls.js";
+} from "./admin-messages.ts";
+import { sealedBackup } from "./backup.ts";
+import { downloadFrom } from "./download.ts";
+import { replaceMember } from "./replace-member.ts";
+import { SpaceCalls } from "./space-calls.ts";
 
 /**
  * Creates an admin client for the cluster at `endpoints`. The client connects on the first call.

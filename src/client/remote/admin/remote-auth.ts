@@ -1,9 +1,9 @@
-import { auth, create, fromBinary, toBinary } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
-import { type AuthAdmin, type AuthPort, PortAuthAdmin } from "../../api/admin/auth-admin.js";
-import { type ConnectOptions, resolveConnectOptions } from "../../connections/connect-options.js";
-import { clusterPorts } from "../../connections/default-ports.js";
-import { AdminCaller } from "./admin-caller.js";
+import { auth, create, fromBinary, toBinary } from "../../../wire/proto/index.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import { type AuthAdmin, type AuthPort, PortAuthAdmin } from "../../api/admin/auth-admin.ts";
+import { type ConnectOptions, resolveConnectOptions } from "../../connections/connect-options.ts";
+import { clusterPorts } from "../../connections/default-ports.ts";
+import { AdminCaller } from "./admin-caller.ts";
 
 /**
  * Creates a client that manages the users and roles of the cluster at `endpoints`. The client

@@ -1,8 +1,10 @@
-import { type Clock, EngineError, type NodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import type { ChangeOptions, NewMember, ReplaceOptions } from "../../api/admin/cluster-admin.js";
-import type { MemberInfo } from "../../api/client-types.js";
-import { type ReplacingAdmin, replaceMember } from "./replace-member.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { ChangeOptions, NewMember, ReplaceOptions } from "../../api/admin/cluster-admin.ts";
+import type { MemberInfo } from "../../api/client-types.ts";
+import { type ReplacingAdmin, replaceMember } from "./replace-member.ts";
 
 const member = (id: number, status: MemberInfo["status"] = "active") =>
   ({ id: id as NodeId, address: `node-${id}:1`, status }) as MemberInfo;

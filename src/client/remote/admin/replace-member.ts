@@ -1,13 +1,15 @@
-import { type Clock, EngineError, isEngineError, sleep } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
 import type {
   ClusterAdmin,
   MembersChanged,
   NewMember,
   NodeReport,
   ReplaceOptions,
-} from "../../api/admin/cluster-admin.js";
-import type { CallOptions } from "../../api/client-types.js";
-import { checkedId } from "./admin-messages.js";
+} from "../../api/admin/cluster-admin.ts";
+import type { CallOptions } from "../../api/client-types.ts";
+import { checkedId } from "./admin-messages.ts";
 
 /** The admin operations that `replaceMember` needs. */
 export interface ReplacingAdmin

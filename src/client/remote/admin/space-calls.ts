@@ -1,16 +1,16 @@
-import { admin } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
+import { admin } from "../../../wire/proto/index.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
 import {
   COMPACT_TIMEOUT_MS,
   explainOlderNode,
   type ListRequest,
   SPACE_TIMEOUT_MS,
   type SpaceRequest,
-} from "../../api/admin/space-requests.js";
-import type { Compacted, KeyListing, SpaceReport } from "../../api/admin/space-types.js";
-import type { CallOptions } from "../../api/client-types.js";
-import type { AdminCaller } from "./admin-caller.js";
-import { decode } from "./admin-messages.js";
+} from "../../api/admin/space-requests.ts";
+import type { Compacted, KeyListing, SpaceReport } from "../../api/admin/space-types.ts";
+import type { CallOptions } from "../../api/client-types.ts";
+import type { AdminCaller } from "./admin-caller.ts";
+import { decode } from "./admin-messages.ts";
 import {
   compactedOf,
   encodeCompactHistory,
@@ -18,7 +18,7 @@ import {
   encodeSpaceRequest,
   listingOf,
   spaceOf,
-} from "./space-messages.js";
+} from "./space-messages.ts";
 
 const { method } = admin.AdminService;
 

@@ -1,7 +1,8 @@
 /* Converts the results of `space`, `compact` and `listKeys` to and from their messages. */
-import { EngineError, nodeId } from "@d-engine/core";
-import { admin, create, type MessageInitShape, toBinary } from "@d-engine/proto";
-import type { ListRequest, SpaceRequest } from "../../api/admin/space-requests.js";
+import { EngineError } from "../../../base/errors.ts";
+import { nodeId } from "../../../base/ids.ts";
+import { admin, create, type MessageInitShape, toBinary } from "../../../wire/proto/index.ts";
+import type { ListRequest, SpaceRequest } from "../../api/admin/space-requests.ts";
 import type {
   Compacted,
   KeyDescription,
@@ -10,7 +11,7 @@ import type {
   SpaceContents,
   SpaceReport,
   StoreUsage,
-} from "../../api/admin/space-types.js";
+} from "../../api/admin/space-types.ts";
 
 type Converted<Fields, From, To> = {
   [Name in keyof Fields]: Fields[Name] extends From ? To : Fields[Name];

@@ -1,10 +1,10 @@
-import { EngineError, type Timer } from "@d-engine/core";
-import type { KeySelection } from "../../api/key-selection.js";
-import { spanOf } from "../../api/key-selection.js";
-import type { StreamOwner } from "../../api/single-reader.js";
-import type { Watch, WatchOptions } from "../../api/watch-types.js";
-import { RemoteWatch, type WatchHost } from "./remote-watch.js";
-import { WatchStream, type WatchStreamSetup } from "./watch-stream.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { type KeySelection, spanOf } from "../../api/key-selection.ts";
+import type { StreamOwner } from "../../api/single-reader.ts";
+import type { Watch, WatchOptions } from "../../api/watch-types.ts";
+import { RemoteWatch, type WatchHost } from "./remote-watch.ts";
+import { WatchStream, type WatchStreamSetup } from "./watch-stream.ts";
 
 /** Maximum number of watches per client. More are rejected with `RATE_LIMITED`. */
 export const watchesMax = 10_000;

@@ -1,15 +1,15 @@
-import type { KeySpan } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { SingleReader, type StreamOwner } from "../../api/single-reader.js";
-import { traced } from "../../api/traced.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { KeySpan } from "../../../wire/codec/kv-command.ts";
+import { SingleReader, type StreamOwner } from "../../api/single-reader.ts";
+import { traced } from "../../api/traced.ts";
 import {
   neverBegan,
   type Watch,
   type WatchBatch,
   type WatchOptions,
-} from "../../api/watch-types.js";
-import { waitingBytesMax } from "../../connections/inbound-stream.js";
-import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.js";
+} from "../../api/watch-types.ts";
+import { waitingBytesMax } from "../../connections/inbound-stream.ts";
+import { leftOut, type WatchInput, type WatchOutput } from "../../protocol/watch-messages.ts";
 
 /** Maximum events buffered per watch. Beyond this, the watch catches up from the history later. */
 const waitingEventsMax = 1_000;

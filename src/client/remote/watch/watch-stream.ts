@@ -1,16 +1,19 @@
-import { type Clock, EngineError, type Random, sleep, type Timer } from "@d-engine/core";
-import { Watchdog } from "../../connections/operations/watchdog.js";
-import { PROXY_LIMITS } from "../../connections/request-limits.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { Watchdog } from "../../connections/operations/watchdog.ts";
+import { PROXY_LIMITS } from "../../connections/request-limits.ts";
 import type {
   ClientTransport,
   TransportFailure,
   TransportStream,
-} from "../../protocol/client-transport.js";
-import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.js";
-import { engineCodeOfSessionNumber } from "../../protocol/wire-errors.js";
-import type { LeaderCache } from "../../routing/leader-cache.js";
-import { ReconnectPace } from "../../routing/reconnect-pace.js";
-import type { RemoteWatch } from "./remote-watch.js";
+} from "../../protocol/client-transport.ts";
+import type { WatchInput, WatchOutput } from "../../protocol/watch-messages.ts";
+import { engineCodeOfSessionNumber } from "../../protocol/wire-errors.ts";
+import type { LeaderCache } from "../../routing/leader-cache.ts";
+import { ReconnectPace } from "../../routing/reconnect-pace.ts";
+import type { RemoteWatch } from "./remote-watch.ts";
 
 export interface WatchStreamSetup {
   readonly transport: ClientTransport;

@@ -1,8 +1,8 @@
-import type { QueueStatus } from "../../api/inspection-types.js";
-import { isMarkedBackoff } from "../../core/delay-mark.js";
-import { textOf } from "../../store/job-record.js";
-import type { Span } from "../../store/queue-keys.js";
-import type { JobSource } from "./job-source.js";
+import type { QueueStatus } from "../../api/inspection-types.ts";
+import { isMarkedBackoff } from "../../core/delay-mark.ts";
+import { textOf } from "../../store/job-record.ts";
+import type { Span } from "../../store/queue-keys.ts";
+import type { JobSource } from "./job-source.ts";
 
 /**
  * Every status and every scrape pays for the count. Backoffs are short and so come first in an index,

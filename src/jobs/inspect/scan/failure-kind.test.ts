@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { describeError, StepFailedError } from "../../api/job-errors.js";
-import { kindOf } from "./failure-kind.js";
+import { describeError, StepFailedError } from "../../api/job-errors.ts";
+import { kindOf } from "./failure-kind.ts";
 
 const kind = (error: string | Error) =>
   kindOf(describeError(typeof error === "string" ? new Error(error) : error));

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
-import type { FailureGroup } from "../../api/failure-types.js";
-import type { AttemptInfo } from "../../api/inspection-types.js";
-import type { JobError } from "../../api/job-types.js";
-import { messagePattern } from "./message-pattern.js";
+import type { FailureGroup } from "../../api/failure-types.ts";
+import type { AttemptInfo } from "../../api/inspection-types.ts";
+import type { JobError } from "../../api/job-types.ts";
+import { messagePattern } from "./message-pattern.ts";
 
 /** The error for which a job has failed or backs off, and when it first and last had that error. */
 export interface Failure {

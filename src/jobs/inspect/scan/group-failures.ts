@@ -1,7 +1,7 @@
-import type { FailureGroup, FailureReport } from "../../api/failure-types.js";
-import { type Failure, kindOf } from "./failure-kind.js";
-import type { JobSource } from "./job-source.js";
-import { RECORDS_MAX, scanRecords } from "./scan-records.js";
+import type { FailureGroup, FailureReport } from "../../api/failure-types.ts";
+import { type Failure, kindOf } from "./failure-kind.ts";
+import type { JobSource } from "./job-source.ts";
+import { RECORDS_MAX, scanRecords } from "./scan-records.ts";
 
 /** Each group holds an error with its stack, so beyond `counted` only the keys are kept. */
 const groupsMax = { reported: 100, counted: 5_000 };

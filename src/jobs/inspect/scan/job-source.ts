@@ -1,7 +1,7 @@
-import type { KeyRange, RangeOptions } from "@d-engine/client";
-import type { Span } from "../../store/queue-keys.js";
-import type { InspectedState } from "../queue-inspector.js";
-import type { Failure } from "./failure-kind.js";
+import type { KeyRange, RangeOptions } from "../../../client/api/kv/range.ts";
+import type { Span } from "../../store/queue-keys.ts";
+import type { InspectedState } from "../queue-inspector.ts";
+import type { Failure } from "./failure-kind.ts";
 
 /** A job in an index. */
 export interface SourceEntry {

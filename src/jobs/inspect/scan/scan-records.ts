@@ -1,7 +1,7 @@
-import type { ListOptions } from "../../api/job-types.js";
-import { isMarkedBackoff } from "../../core/delay-mark.js";
-import { kindOf } from "./failure-kind.js";
-import type { JobSource, Matches, ScannedJob, SourceEntry } from "./job-source.js";
+import type { ListOptions } from "../../api/job-types.ts";
+import { isMarkedBackoff } from "../../core/delay-mark.ts";
+import { kindOf } from "./failure-kind.ts";
+import type { JobSource, Matches, ScannedJob, SourceEntry } from "./job-source.ts";
 
 /** A scan reads this many records by default. */
 export const RECORDS_MAX = 2_000;

@@ -1,12 +1,12 @@
-import { EngineError } from "@d-engine/core";
-import type { SearchOptions, SearchPage } from "../../api/search-types.js";
-import { countWithin } from "../../store/bulk.js";
-import { textOf } from "../../store/job-record.js";
-import { spanOf } from "../../store/queue-keys.js";
-import { PAGE_BYTES_MAX } from "../../store/read-jobs.js";
-import type { InspectedState } from "../queue-inspector.js";
-import type { JobSource, Matches, SourceEntry } from "./job-source.js";
-import { textMatcher } from "./text-matcher.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SearchOptions, SearchPage } from "../../api/search-types.ts";
+import { countWithin } from "../../store/bulk.ts";
+import { textOf } from "../../store/job-record.ts";
+import { spanOf } from "../../store/queue-keys.ts";
+import { PAGE_BYTES_MAX } from "../../store/read-jobs.ts";
+import type { InspectedState } from "../queue-inspector.ts";
+import type { JobSource, Matches, SourceEntry } from "./job-source.ts";
+import { textMatcher } from "./text-matcher.ts";
 
 const scanMax = { jobs: 10_000, bytes: 16 * 1024 * 1024 };
 const pageJobs = 250;

@@ -1,14 +1,17 @@
 import { pathToFileURL } from "node:url";
-import { systemClock } from "@d-engine/client/internal";
-import { settlesWithin, spread } from "@d-engine/coordination/internal";
-import { Backoff, EngineError, type Timer } from "@d-engine/core";
-import type { WorkOptions } from "../../api/worker-types.js";
-import { handBack } from "../../store/outcome.js";
-import type { Handlers, HandlersHost } from "../handlers.js";
-import type { AttemptPort } from "../steps/attempt-port.js";
-import { runnerEntry } from "./launch.js";
-import { NO_HANDLER } from "./protocol.js";
-import { KILL_GRACE_MS, Runner, type RunnerSetup } from "./runner.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import { systemClock } from "../../../client/api/system-clock.ts";
+import { spread } from "../../../coordination/internal/retry-backoff.ts";
+import { settlesWithin } from "../../../coordination/internal/waiting.ts";
+import type { WorkOptions } from "../../api/worker-types.ts";
+import { handBack } from "../../store/outcome.ts";
+import type { Handlers, HandlersHost } from "../handlers.ts";
+import type { AttemptPort } from "../steps/attempt-port.ts";
+import { runnerEntry } from "./launch.ts";
+import { NO_HANDLER } from "./protocol.ts";
+import { KILL_GRACE_MS, Runner, type RunnerSetup } from "./runner.ts";
 
 /** A runner without a job exits after this long. */
 export const IDLE_MS_MAX = 30_000;

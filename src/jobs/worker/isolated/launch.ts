@@ -1,10 +1,10 @@
 import { fork } from "node:child_process";
 import { createRequire } from "node:module";
 import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
-import { EngineError } from "@d-engine/core";
-import { processArguments, processEnvironment, threadArguments } from "./node-options.js";
-import type { Message } from "./peer.js";
-import type { ThreadData, ToRunner, ToWorker } from "./protocol.js";
+import { EngineError } from "../../../base/errors.ts";
+import { processArguments, processEnvironment, threadArguments } from "./node-options.ts";
+import type { Message } from "./peer.ts";
+import type { ThreadData, ToRunner, ToWorker } from "./protocol.ts";
 
 /** A thread or process that has been started. */
 export interface Launched {

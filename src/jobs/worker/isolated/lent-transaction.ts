@@ -1,5 +1,5 @@
-import type { Transaction, TransactionRange } from "@d-engine/coordination";
-import type { TxChange, TxRead } from "./protocol.js";
+import type { Transaction, TransactionRange } from "../../../coordination/transact/transaction.ts";
+import type { TxChange, TxRead } from "./protocol.ts";
 
 /** Carries out what a runner does with its `RemoteTransaction`. */
 export class LentTransaction {

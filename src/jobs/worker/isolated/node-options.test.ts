@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { processArguments, processEnvironment, threadArguments } from "./node-options.js";
+import { processArguments, processEnvironment, threadArguments } from "./node-options.ts";
 
 describe("the options of a runner", () => {
   const loaders = ["--import", "tsx", "-r", "./a.cjs", "--conditions=dev"];

@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { describeError, failedChild, failedStepOf, isPermanent } from "../../api/job-errors.js";
-import { packError, unpackError } from "./packed-errors.js";
+import { EngineError } from "../../../base/errors.ts";
+import { describeError, failedChild, failedStepOf, isPermanent } from "../../api/job-errors.ts";
+import { packError, unpackError } from "./packed-errors.ts";
 
 const sent = (thrown: unknown) => unpackError(structuredClone(packError(thrown)));
 

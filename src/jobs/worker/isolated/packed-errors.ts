@@ -5,7 +5,7 @@
 import { inspect } from "node:util";
 import { isNativeError } from "node:util/types";
 import { deserialize, serialize } from "node:v8";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
 import {
   isPermanent,
   isRetryLater,
@@ -14,7 +14,7 @@ import {
   PermanentFailure,
   RetryLater,
   StepFailedError,
-} from "../../api/job-errors.js";
+} from "../../api/job-errors.ts";
 
 export type PackedError =
   | { readonly kind: "value"; readonly bytes: Uint8Array }

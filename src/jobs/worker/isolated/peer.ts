@@ -1,4 +1,4 @@
-import { type PackedError, packError, unpackError } from "./packed-errors.js";
+import { type PackedError, packError, unpackError } from "./packed-errors.ts";
 
 /** A call without an `id` gets no response. */
 export type Message =

@@ -4,11 +4,11 @@
  * and transactions have numbers, because a handler may still make calls after its attempt is over.
  */
 import type { MessagePort } from "node:worker_threads";
-import type { JobAttempt } from "../../api/handler-types.js";
-import type { TraceCarrier } from "../../api/trace-context.js";
-import type { EarlyPause } from "../../store/job-record.js";
-import type { Pause } from "../../store/outcome.js";
-import type { PausedRun } from "../pause-monitor.js";
+import type { JobAttempt } from "../../api/handler-types.ts";
+import type { TraceCarrier } from "../../api/trace-context.ts";
+import type { EarlyPause } from "../../store/job-record.ts";
+import type { Pause } from "../../store/outcome.ts";
+import type { PausedRun } from "../pause-monitor.ts";
 import type {
   Activity,
   DoneStep,
@@ -16,9 +16,9 @@ import type {
   RunTerms,
   StepSettings,
   StepStore,
-} from "../steps/attempt-port.js";
-import type { PackedError } from "./packed-errors.js";
-import type { Message } from "./peer.js";
+} from "../steps/attempt-port.ts";
+import type { PackedError } from "./packed-errors.ts";
+import type { Message } from "./peer.ts";
 
 /** The calls from a worker to a runner. */
 export interface RunnerCalls {

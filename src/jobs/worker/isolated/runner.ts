@@ -1,22 +1,24 @@
-import type { Transaction } from "@d-engine/coordination";
-import { dateMsOf } from "@d-engine/coordination/internal";
-import { type Clock, EngineError, realTime, type Timer } from "@d-engine/core";
-import { describeError, PermanentFailure } from "../../api/job-errors.js";
-import { currentTrace } from "../../api/trace-context.js";
-import type { EntryWrite } from "../../store/journal-entry.js";
-import { HOOK_MS_MAX, hookTimeout } from "../hook-limit.js";
-import type { Activity, AttemptPort } from "../steps/attempt-port.js";
-import { stepTimeout } from "../steps/perform-step.js";
-import { type Launched, launchProcess, launchThread } from "./launch.js";
-import { LentTransaction } from "./lent-transaction.js";
-import { type PackedError, packError, unpackError } from "./packed-errors.js";
-import { type Message, Peer } from "./peer.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { dateMsOf } from "../../../coordination/recipe-ports.ts";
+import type { Transaction } from "../../../coordination/transact/transaction.ts";
+import { describeError, PermanentFailure } from "../../api/job-errors.ts";
+import { currentTrace } from "../../api/trace-context.ts";
+import type { EntryWrite } from "../../store/journal-entry.ts";
+import { HOOK_MS_MAX, hookTimeout } from "../hook-limit.ts";
+import type { Activity, AttemptPort } from "../steps/attempt-port.ts";
+import { stepTimeout } from "../steps/perform-step.ts";
+import { type Launched, launchProcess, launchThread } from "./launch.ts";
+import { LentTransaction } from "./lent-transaction.ts";
+import { type PackedError, packError, unpackError } from "./packed-errors.ts";
+import { type Message, Peer } from "./peer.ts";
 import {
   COMPLETION_WRITE,
   type HandlerEnd,
   type RunnerCalls,
   type WorkerCalls,
-} from "./protocol.js";
+} from "./protocol.ts";
 
 export interface RunnerSetup {
   readonly isolation: "thread" | "process";

@@ -7,8 +7,8 @@ import {
   type OutputState,
   RESTART,
   VALUE,
-} from "../../store/stored-output.js";
-import type { Activity, Emission } from "../steps/attempt-port.js";
+} from "../../store/stored-output.ts";
+import type { Activity, Emission } from "../steps/attempt-port.ts";
 
 /** The activities that affect the output. */
 export type OutputActivity = Extract<Activity, { kind: "emitted" | "settled" | "started" }>;

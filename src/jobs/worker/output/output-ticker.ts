@@ -1,6 +1,6 @@
-import type { LazySession } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
-import type { QueueStore } from "../../store/queue-store.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { LazySession } from "../../../client/api/sessions/lazy-session.ts";
+import type { QueueStore } from "../../store/queue-store.ts";
 
 const tickMs = 50;
 

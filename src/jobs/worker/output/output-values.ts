@@ -1,6 +1,6 @@
 import { isArrayBuffer, isUint8Array } from "node:util/types";
-import { storableJson } from "../../store/prepare-job.js";
-import { OUTPUT_VALUE_BYTES_MAX } from "../../store/stored-output.js";
+import { storableJson } from "../../store/prepare-job.ts";
+import { OUTPUT_VALUE_BYTES_MAX } from "../../store/stored-output.ts";
 
 /** In JSON, a character takes up to six bytes, and a byte up to four. */
 const piece = { chars: 10_000, bytes: 16_000 };

@@ -1,11 +1,11 @@
-import { isFull } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { describeError } from "../../api/job-errors.js";
-import type { QueueStore } from "../../store/queue-store.js";
-import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.js";
-import type { AttemptStore } from "../steps/attempt-store.js";
-import { type OutputActivity, OutputLog } from "./output-log.js";
-import { OutputTicker } from "./output-ticker.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { isFull } from "../../../client/api/retry.ts";
+import { describeError } from "../../api/job-errors.ts";
+import type { QueueStore } from "../../store/queue-store.ts";
+import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.ts";
+import type { AttemptStore } from "../steps/attempt-store.ts";
+import { type OutputActivity, OutputLog } from "./output-log.ts";
+import { OutputTicker } from "./output-ticker.ts";
 
 const batchMax = { chars: 65_536, sources: 16 };
 

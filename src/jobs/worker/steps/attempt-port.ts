@@ -1,12 +1,12 @@
-import type { Transaction } from "@d-engine/coordination";
-import type { Clock } from "@d-engine/core";
-import type { JobAttempt } from "../../api/handler-types.js";
-import type { WorkOptions } from "../../api/worker-types.js";
-import type { NewChildren } from "../../store/add-children.js";
-import type { EarlyPause, JobRecord } from "../../store/job-record.js";
-import type { EntryWrite } from "../../store/journal-entry.js";
-import type { OpenWait, Pause } from "../../store/outcome.js";
-import type { Children, LoadedJournal, LoadedStep } from "../../store/read-journal.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Transaction } from "../../../coordination/transact/transaction.ts";
+import type { JobAttempt } from "../../api/handler-types.ts";
+import type { WorkOptions } from "../../api/worker-types.ts";
+import type { NewChildren } from "../../store/add-children.ts";
+import type { EarlyPause, JobRecord } from "../../store/job-record.ts";
+import type { EntryWrite } from "../../store/journal-entry.ts";
+import type { OpenWait, Pause } from "../../store/outcome.ts";
+import type { Children, LoadedJournal, LoadedStep } from "../../store/read-journal.ts";
 
 /** Code whose signal has aborted is waited for this long, before anything that must follow it. */
 export const STOP_GRACE_MS = 5_000;

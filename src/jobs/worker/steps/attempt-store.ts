@@ -1,15 +1,18 @@
-import type { KeyRange, TxnCondition, TxnStep } from "@d-engine/client";
-import { isFull, txnParts } from "@d-engine/client/internal";
-import type { Transaction } from "@d-engine/coordination";
-import { retryBackoff } from "@d-engine/coordination/internal";
-import { type Backoff, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { asPermanent } from "../../api/job-errors.js";
-import { isTracing, traceSend } from "../../api/trace-spans.js";
-import { unchanged } from "../../core/exchanges.js";
-import { addChildren, type NewChildren } from "../../store/add-children.js";
-import { afterProgress, failuresInARow } from "../../store/attempts.js";
-import { pauseUntil } from "../../store/configure.js";
-import { batchesOf } from "../../store/job-adder.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Backoff } from "../../../base/timing/backoff.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { KeyRange } from "../../../client/api/kv/range.ts";
+import { type TxnCondition, type TxnStep, txnParts } from "../../../client/api/kv/txn-steps.ts";
+import { isFull } from "../../../client/api/retry.ts";
+import { retryBackoff } from "../../../coordination/internal/retry-backoff.ts";
+import type { Transaction } from "../../../coordination/transact/transaction.ts";
+import { asPermanent } from "../../api/job-errors.ts";
+import { isTracing, traceSend } from "../../api/trace-spans.ts";
+import { unchanged } from "../../core/exchanges.ts";
+import { addChildren, type NewChildren } from "../../store/add-children.ts";
+import { afterProgress, failuresInARow } from "../../store/attempts.ts";
+import { pauseUntil } from "../../store/configure.ts";
+import { batchesOf } from "../../store/job-adder.ts";
 import {
   type ActiveEntry,
   type ClaimedJob,
@@ -18,32 +21,32 @@ import {
   familyIdOf,
   parse,
   recordJson,
-} from "../../store/job-record.js";
-import type { EntryWrite, StoredStep } from "../../store/journal-entry.js";
-import { hasOlderWorkers } from "../../store/older-workers.js";
-import type { OpenWait } from "../../store/outcome.js";
-import type { PreparedJob } from "../../store/prepare-job.js";
-import type { QueueChange } from "../../store/queue-change.js";
-import { RELATIVE_KEYS } from "../../store/queue-keys.js";
-import type { QueueStore } from "../../store/queue-store.js";
+} from "../../store/job-record.ts";
+import type { EntryWrite, StoredStep } from "../../store/journal-entry.ts";
+import { hasOlderWorkers } from "../../store/older-workers.ts";
+import type { OpenWait } from "../../store/outcome.ts";
+import type { PreparedJob } from "../../store/prepare-job.ts";
+import type { QueueChange } from "../../store/queue-change.ts";
+import { RELATIVE_KEYS } from "../../store/queue-keys.ts";
+import type { QueueStore } from "../../store/queue-store.ts";
 import {
   type Children,
   type LoadedJournal,
   readChildren,
   readJournal,
-} from "../../store/read-journal.js";
-import { type OutputState, readOutputState } from "../../store/stored-output.js";
-import { cancelGracefully } from "../../store/waits.js";
-import type { Claim } from "../claims.js";
-import { withinHookLimit } from "../hook-limit.js";
-import type { OutputBatch } from "../output/output-log.js";
-import { ifFull, type ReservePolicy } from "../reserve-policy.js";
-import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.js";
-import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.js";
-import { overError } from "./call.js";
-import type { JournalCache } from "./journal-cache.js";
-import { readNews } from "./read-news.js";
-import type { SharedWrites, WriteKind } from "./shared-writes.js";
+} from "../../store/read-journal.ts";
+import { type OutputState, readOutputState } from "../../store/stored-output.ts";
+import { cancelGracefully } from "../../store/waits.ts";
+import type { Claim } from "../claims.ts";
+import { withinHookLimit } from "../hook-limit.ts";
+import type { OutputBatch } from "../output/output-log.ts";
+import { ifFull, type ReservePolicy } from "../reserve-policy.ts";
+import { isWorthRetrying, WRITE_RETRIES_MAX } from "../retries.ts";
+import type { DoneStep, News, NewsRequest, StepStore, Write } from "./attempt-port.ts";
+import { overError } from "./call.ts";
+import type { JournalCache } from "./journal-cache.ts";
+import { readNews } from "./read-news.ts";
+import type { SharedWrites, WriteKind } from "./shared-writes.ts";
 
 /** An attempt, as its `AttemptStore` sees it. */
 export interface StoringAttempt {

@@ -6,7 +6,7 @@
  * So this file guesses, from the way in which a promise is used. A wrong guess may cost a replay or a delay,
  * but never a lock, a message or an effect. Do not make anything else depend on it.
  */
-import { isCancellation } from "../../api/job-errors.js";
+import { isCancellation } from "../../api/job-errors.ts";
 
 type Callback = ((value: never) => unknown) | null | undefined;
 

@@ -1,5 +1,5 @@
-import type { JournalEntry } from "../../store/journal-entry.js";
-import { type Call, refused } from "./call.js";
+import type { JournalEntry } from "../../store/journal-entry.ts";
+import { type Call, refused } from "./call.ts";
 
 /**
  * Gives the calls of one run their names. A name that is used again gets a number, as in `charge:2`. A replay

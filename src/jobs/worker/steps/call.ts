@@ -1,10 +1,11 @@
-import type { LazySignal, Scope } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import type { StepOptions } from "../../api/handler-types.js";
-import { asPermanent } from "../../api/job-errors.js";
-import type { CallKind, JournalEntry, StepEntry } from "../../store/journal-entry.js";
-import { Awaited } from "./awaited.js";
-import type { StepAttempt } from "./working-steps.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LazySignal } from "../../../coordination/internal/lazy-signal.ts";
+import type { Scope } from "../../../coordination/internal/scopes.ts";
+import type { StepOptions } from "../../api/handler-types.ts";
+import { asPermanent } from "../../api/job-errors.ts";
+import type { CallKind, JournalEntry, StepEntry } from "../../store/journal-entry.ts";
+import { Awaited } from "./awaited.ts";
+import type { StepAttempt } from "./working-steps.ts";
 
 /** What a call or a handler returns or throws. */
 export type Ended = { readonly value: unknown } | { readonly error: unknown };

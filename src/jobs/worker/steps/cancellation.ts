@@ -1,7 +1,7 @@
-import { JobCanceledError } from "../../api/job-errors.js";
-import type { Call } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
-import type { EndedWait } from "./open-waits.js";
+import { JobCanceledError } from "../../api/job-errors.ts";
+import type { Call } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import type { EndedWait } from "./open-waits.ts";
 
 /** Whether a wait ended before the job was canceled, so that the handler gets its outcome first. */
 export function precedesCancellation(run: HandlerRun, { wait: { call }, end }: EndedWait): boolean {

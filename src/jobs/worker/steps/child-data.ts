@@ -3,7 +3,7 @@
  * journal has only its hash. A deploy may add fields, which are left out before the hashes are compared.
  */
 import { createHash } from "node:crypto";
-import type { ChildrenEntry, DataShape } from "../../store/journal-entry.js";
+import type { ChildrenEntry, DataShape } from "../../store/journal-entry.ts";
 
 type Fingerprint = Pick<ChildrenEntry, "digest" | "shape">;
 type Jobs = readonly { readonly data: unknown }[];

@@ -1,18 +1,18 @@
-import { invariant } from "@d-engine/core";
-import type { ChildJob } from "../../api/handler-types.js";
-import { failedChild } from "../../api/job-errors.js";
-import type { JobOptions } from "../../api/job-types.js";
-import type { NewChildren } from "../../store/add-children.js";
-import type { ChildResult } from "../../store/family.js";
-import { NEVER } from "../../store/job-record.js";
-import type { ChildrenEntry } from "../../store/journal-entry.js";
-import { prepareJob, rulesOfQueues } from "../../store/prepare-job.js";
-import type { Children } from "../../store/read-journal.js";
-import { type Call, type Ended, refused, refusing } from "./call.js";
-import { fingerprintOf, hasChanged } from "./child-data.js";
-import type { HandlerRun } from "./handler-run.js";
-import { lastOf, type Moment } from "./open-waits.js";
-import { checkEnclosedWait } from "./wait-calls.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { ChildJob } from "../../api/handler-types.ts";
+import { failedChild } from "../../api/job-errors.ts";
+import type { JobOptions } from "../../api/job-types.ts";
+import type { NewChildren } from "../../store/add-children.ts";
+import type { ChildResult } from "../../store/family.ts";
+import { NEVER } from "../../store/job-record.ts";
+import type { ChildrenEntry } from "../../store/journal-entry.ts";
+import { prepareJob, rulesOfQueues } from "../../store/prepare-job.ts";
+import type { Children } from "../../store/read-journal.ts";
+import { type Call, type Ended, refused, refusing } from "./call.ts";
+import { fingerprintOf, hasChanged } from "./child-data.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { lastOf, type Moment } from "./open-waits.ts";
+import { checkEnclosedWait } from "./wait-calls.ts";
 
 /** The arguments of `child` or `children`, and what it returns. */
 export interface ChildrenArguments {

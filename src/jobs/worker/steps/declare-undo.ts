@@ -1,6 +1,6 @@
-import { type Call, refused, type StepCall } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
-import { outlastOlderWorkers } from "./wait-calls.js";
+import { type Call, refused, type StepCall } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { outlastOlderWorkers } from "./wait-calls.ts";
 
 /**
  * Stores that a step with `undo` is about to run. That must come first: after a crash in the step's function,

@@ -1,10 +1,10 @@
-import { describeError } from "../../api/job-errors.js";
-import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.js";
-import { outputValues } from "../output/output-values.js";
-import type { AttemptPort, Emission } from "./attempt-port.js";
-import type { Call } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
-import type { StepAttempt } from "./working-steps.js";
+import { describeError } from "../../api/job-errors.ts";
+import { OUTPUT_BYTES_MAX, OUTPUT_EVENT_BYTES } from "../../store/stored-output.ts";
+import { outputValues } from "../output/output-values.ts";
+import type { AttemptPort, Emission } from "./attempt-port.ts";
+import type { Call } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import type { StepAttempt } from "./working-steps.ts";
 
 type Origin = StepAttempt | "handler" | "unknown";
 type Content = Pick<Emission, "json" | "isInvalid">;

@@ -1,7 +1,7 @@
 /* Finds the class of a stored error again. Only names can be stored, so a class is known by its ancestry. */
-import { EngineError } from "@d-engine/core";
-import { PermanentFailure } from "../../api/job-errors.js";
-import type { StepSettings } from "./attempt-port.js";
+import { EngineError } from "../../../base/errors.ts";
+import { PermanentFailure } from "../../api/job-errors.ts";
+import type { StepSettings } from "./attempt-port.ts";
 
 export type ErrorClasses = StepSettings["errors"];
 

@@ -1,24 +1,26 @@
-import { dateMsOf, settlesWithin, type Task } from "@d-engine/coordination/internal";
-import { checkStepName } from "../../api/argument-checks.js";
-import type { StepOptions } from "../../api/handler-types.js";
-import { isPermanent, JobCanceledError } from "../../api/job-errors.js";
-import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
-import type { AttemptPort } from "./attempt-port.js";
-import { Call, type Ended, overError, refused, refusing } from "./call.js";
-import { delaysCancellation } from "./cancellation.js";
-import { declareInReplay } from "./declare-undo.js";
-import type { Emitter } from "./emitter.js";
-import { Journal } from "./journal.js";
-import { OpenWaits, type Wait } from "./open-waits.js";
-import { Pauser } from "./pauser.js";
-import { CAN_REJECT_QUIETLY, quietly } from "./quiet-rejection.js";
-import { Refusals } from "./refusals.js";
-import { ReplayCheck } from "./replay-check.js";
-import { ReplayOrder } from "./replay-order.js";
-import { reviewEnd } from "./review-end.js";
-import { Scheduler } from "./scheduler.js";
-import { Undoing } from "./undoing.js";
-import { type StepAttempt, WorkingSteps } from "./working-steps.js";
+import type { Task } from "../../../coordination/internal/task.ts";
+import { settlesWithin } from "../../../coordination/internal/waiting.ts";
+import { dateMsOf } from "../../../coordination/recipe-ports.ts";
+import { checkStepName } from "../../api/argument-checks.ts";
+import type { StepOptions } from "../../api/handler-types.ts";
+import { isPermanent, JobCanceledError } from "../../api/job-errors.ts";
+import type { CallKind, JournalEntry } from "../../store/journal-entry.ts";
+import type { AttemptPort } from "./attempt-port.ts";
+import { Call, type Ended, overError, refused, refusing } from "./call.ts";
+import { delaysCancellation } from "./cancellation.ts";
+import { declareInReplay } from "./declare-undo.ts";
+import type { Emitter } from "./emitter.ts";
+import { Journal } from "./journal.ts";
+import { OpenWaits, type Wait } from "./open-waits.ts";
+import { Pauser } from "./pauser.ts";
+import { CAN_REJECT_QUIETLY, quietly } from "./quiet-rejection.ts";
+import { Refusals } from "./refusals.ts";
+import { ReplayCheck } from "./replay-check.ts";
+import { ReplayOrder } from "./replay-order.ts";
+import { reviewEnd } from "./review-end.ts";
+import { Scheduler } from "./scheduler.ts";
+import { Undoing } from "./undoing.ts";
+import { type StepAttempt, WorkingSteps } from "./working-steps.ts";
 
 /** What a run leaves to the next, if the handler starts again within an attempt. */
 export interface RunMemory {

@@ -1,9 +1,9 @@
-import type { KeyRecord } from "@d-engine/client";
-import type { Clock, Timer } from "@d-engine/core";
-import type { Membership } from "../../core/presence.js";
-import { textOf } from "../../store/job-record.js";
-import type { SpanReader } from "../../store/read-journal.js";
-import type { Claim } from "../claims.js";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { KeyRecord } from "../../../client/api/watch-types.ts";
+import type { Membership } from "../../core/presence.ts";
+import { textOf } from "../../store/job-record.ts";
+import type { SpanReader } from "../../store/read-journal.ts";
+import type { Claim } from "../claims.ts";
 
 type Stored = Pick<KeyRecord, "value" | "modRevision">;
 

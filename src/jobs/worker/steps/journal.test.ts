@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import type { EntryWrite } from "../../store/journal-entry.js";
-import { Journal } from "./journal.js";
+import type { EntryWrite } from "../../store/journal-entry.ts";
+import { Journal } from "./journal.ts";
 
 /** A journal whose writes end when the test says so. */
 function slowJournal() {

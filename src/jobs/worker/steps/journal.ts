@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 import {
   type EntryWrite,
   entryJson,
@@ -8,11 +8,11 @@ import {
   type JournalEntry,
   type StepEntry,
   type UndoEntry,
-} from "../../store/journal-entry.js";
-import type { LoadedJournal } from "../../store/read-journal.js";
-import type { StepStore } from "./attempt-port.js";
-import { type Call, refused, type StepCall } from "./call.js";
-import { CallNames } from "./call-names.js";
+} from "../../store/journal-entry.ts";
+import type { LoadedJournal } from "../../store/read-journal.ts";
+import type { StepStore } from "./attempt-port.ts";
+import { type Call, refused, type StepCall } from "./call.ts";
+import { CallNames } from "./call-names.ts";
 
 /** The results and errors of all steps of a job. */
 const bytesMax = 16 * 1_048_576;

@@ -1,12 +1,14 @@
-import { atDate, dateMsOf, type Task } from "@d-engine/coordination/internal";
-import type { Timer } from "@d-engine/core";
-import { NEVER } from "../../store/job-record.js";
-import type { OpenWait } from "../../store/outcome.js";
-import type { LoadedStep } from "../../store/read-journal.js";
-import type { AttemptPort } from "./attempt-port.js";
-import type { Call } from "./call.js";
-import type { Journal } from "./journal.js";
-import { Receivers } from "./receivers.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { atDate } from "../../../coordination/internal/date-alarm.ts";
+import type { Task } from "../../../coordination/internal/task.ts";
+import { dateMsOf } from "../../../coordination/recipe-ports.ts";
+import { NEVER } from "../../store/job-record.ts";
+import type { OpenWait } from "../../store/outcome.ts";
+import type { LoadedStep } from "../../store/read-journal.ts";
+import type { AttemptPort } from "./attempt-port.ts";
+import type { Call } from "./call.ts";
+import type { Journal } from "./journal.ts";
+import { Receivers } from "./receivers.ts";
 
 /** When something has happened. A deadline has no revision. */
 export interface Moment {

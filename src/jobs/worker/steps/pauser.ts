@@ -1,10 +1,10 @@
-import type { Timer } from "@d-engine/core";
-import type { EntryWrite } from "../../store/journal-entry.js";
-import type { LoadedJournal } from "../../store/read-journal.js";
-import type { AttemptPort } from "./attempt-port.js";
-import { Awaited } from "./awaited.js";
-import type { Call } from "./call.js";
-import { describeWait, isBlocking, type Wait } from "./open-waits.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { EntryWrite } from "../../store/journal-entry.ts";
+import type { LoadedJournal } from "../../store/read-journal.ts";
+import type { AttemptPort } from "./attempt-port.ts";
+import { Awaited } from "./awaited.ts";
+import type { Call } from "./call.ts";
+import { describeWait, isBlocking, type Wait } from "./open-waits.ts";
 
 /**
  * If a worker ends this soon after a pause, another replays the job. A handler that has awaited one

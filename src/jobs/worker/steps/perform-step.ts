@@ -1,13 +1,14 @@
-import { LazySignal, settlesWithin } from "@d-engine/coordination/internal";
-import { EngineError } from "@d-engine/core";
-import type { StepContext, StepOptions } from "../../api/handler-types.js";
-import { isTracing, startStepSpan } from "../../api/trace-spans.js";
-import { type EntryWrite, entryJson } from "../../store/journal-entry.js";
-import { STOP_GRACE_MS, type Write } from "./attempt-port.js";
-import type { StepCall } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
-import { LazyStepContext } from "./step-context.js";
-import type { StepAttempt } from "./working-steps.js";
+import { EngineError } from "../../../base/errors.ts";
+import { LazySignal } from "../../../coordination/internal/lazy-signal.ts";
+import { settlesWithin } from "../../../coordination/internal/waiting.ts";
+import type { StepContext, StepOptions } from "../../api/handler-types.ts";
+import { isTracing, startStepSpan } from "../../api/trace-spans.ts";
+import { type EntryWrite, entryJson } from "../../store/journal-entry.ts";
+import { STOP_GRACE_MS, type Write } from "./attempt-port.ts";
+import type { StepCall } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { LazyStepContext } from "./step-context.ts";
+import type { StepAttempt } from "./working-steps.ts";
 
 /** The arguments of `step`. */
 export interface StepArguments {

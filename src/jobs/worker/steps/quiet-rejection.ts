@@ -3,7 +3,7 @@
  * function that awaits the step may be one that nobody awaits anymore, and Node.js ends the process for an
  * unhandled rejection. The program cannot have prepared for that error, so it must not count as unhandled.
  */
-import { causesOf } from "../../api/job-errors.js";
+import { causesOf } from "../../api/job-errors.ts";
 
 /** Bun and Deno report unhandled rejections without `process.emit`. */
 export const CAN_REJECT_QUIETLY = !("bun" in process.versions || "deno" in process.versions);

@@ -1,13 +1,13 @@
-import { familyIdOf, parse, type StoredJob } from "../../store/job-record.js";
-import type { StoredStep } from "../../store/journal-entry.js";
-import type { QueueStore } from "../../store/queue-store.js";
+import { familyIdOf, parse, type StoredJob } from "../../store/job-record.ts";
+import type { StoredStep } from "../../store/journal-entry.ts";
+import type { QueueStore } from "../../store/queue-store.ts";
 import {
   loadedStep,
   readChildren,
   readMessages,
   stepsWithOpenChildren,
-} from "../../store/read-journal.js";
-import type { News, NewsRequest } from "./attempt-port.js";
+} from "../../store/read-journal.ts";
+import type { News, NewsRequest } from "./attempt-port.ts";
 
 /** A handler may have thousands of waits, and a client limits its calls in flight. */
 const readsAtOnce = 50;

@@ -1,5 +1,5 @@
-import type { Task } from "@d-engine/coordination/internal";
-import type { Call } from "./call.js";
+import type { Task } from "../../../coordination/internal/task.ts";
+import type { Call } from "./call.ts";
 
 /** What the async stack trace of a `receive` has shown. */
 interface Trace {

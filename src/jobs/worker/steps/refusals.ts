@@ -1,5 +1,5 @@
-import type { Call } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
+import type { Call } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
 
 /** A loop over a list of this length still gets to its end, and to its `finally`. */
 const roundsMax = 1_000;

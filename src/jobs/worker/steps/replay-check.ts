@@ -1,5 +1,5 @@
-import { type JournalEntry, parseEntryKey } from "../../store/journal-entry.js";
-import { type Call, refused } from "./call.js";
+import { type JournalEntry, parseEntryKey } from "../../store/journal-entry.ts";
+import { type Call, refused } from "./call.ts";
 
 /** The path of one run under `checkReplay`, which it compares with that of the run before. */
 export class ReplayCheck {

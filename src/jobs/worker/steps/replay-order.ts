@@ -1,5 +1,5 @@
-import type { JournalEntry } from "../../store/journal-entry.js";
-import type { Call } from "./call.js";
+import type { JournalEntry } from "../../store/journal-entry.ts";
+import type { Call } from "./call.ts";
 
 /** How long a replay waits for a call that the handler has not made, on top of the time that it once took. */
 const patienceMs = { usual: 1_000, forConcurrent: 10_000 };

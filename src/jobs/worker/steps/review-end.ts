@@ -5,12 +5,11 @@ import {
   isCancellation,
   isRetryLater,
   PermanentFailure,
-} from "../../api/job-errors.js";
-import { failureKey, parseEntryKey, reopened } from "../../store/journal-entry.js";
-import type { Call, Ended } from "./call.js";
-import { refused } from "./call.js";
-import { mayHaveStoppedUndoing } from "./cancellation.js";
-import type { HandlerRun, RunMemory } from "./handler-run.js";
+} from "../../api/job-errors.ts";
+import { failureKey, parseEntryKey, reopened } from "../../store/journal-entry.ts";
+import { type Call, type Ended, refused } from "./call.ts";
+import { mayHaveStoppedUndoing } from "./cancellation.ts";
+import type { HandlerRun, RunMemory } from "./handler-run.ts";
 
 /** An `AggregateError` may hold the error of every step. */
 const causesMax = 20_000;

@@ -1,5 +1,5 @@
-import { Task } from "@d-engine/coordination/internal";
-import type { Timer } from "@d-engine/core";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { Task } from "../../../coordination/internal/task.ts";
 import {
   checkChild,
   checkChildren,
@@ -8,22 +8,22 @@ import {
   checkSleepUntil,
   checkWaitOptions,
   isChildJob,
-} from "../../api/argument-checks.js";
-import type { Job, JobHandler, WaitForOptions } from "../../api/handler-types.js";
-import { describeError } from "../../api/job-errors.js";
-import { NEVER } from "../../store/job-record.js";
-import type { CallKind, JournalEntry } from "../../store/journal-entry.js";
-import { storableJson } from "../../store/prepare-job.js";
-import type { AttemptPort, Write } from "./attempt-port.js";
-import type { Call, Ended } from "./call.js";
-import { reachChildren } from "./children.js";
-import { Emitter } from "./emitter.js";
-import { HandlerRun, type RunMemory, type RunSetup } from "./handler-run.js";
-import type { StepArguments } from "./perform-step.js";
-import { reachStep } from "./run-step.js";
-import { idempotencyKeyOf } from "./step-context.js";
-import { reachWait } from "./wait-calls.js";
-import type { StepAttempt } from "./working-steps.js";
+} from "../../api/argument-checks.ts";
+import type { Job, JobHandler, WaitForOptions } from "../../api/handler-types.ts";
+import { describeError } from "../../api/job-errors.ts";
+import { NEVER } from "../../store/job-record.ts";
+import type { CallKind, JournalEntry } from "../../store/journal-entry.ts";
+import { storableJson } from "../../store/prepare-job.ts";
+import type { AttemptPort, Write } from "./attempt-port.ts";
+import type { Call, Ended } from "./call.ts";
+import { reachChildren } from "./children.ts";
+import { Emitter } from "./emitter.ts";
+import { HandlerRun, type RunMemory, type RunSetup } from "./handler-run.ts";
+import type { StepArguments } from "./perform-step.ts";
+import { reachStep } from "./run-step.ts";
+import { idempotencyKeyOf } from "./step-context.ts";
+import { reachWait } from "./wait-calls.ts";
+import type { StepAttempt } from "./working-steps.ts";
 
 const progressBytesMax = 4_096;
 const silentMsMax = 10_000;

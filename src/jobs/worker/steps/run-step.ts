@@ -1,17 +1,17 @@
 import { isNativeError } from "node:util/types";
-import type { Transaction } from "@d-engine/coordination";
-import { checkStep } from "../../api/argument-checks.js";
-import type { StepOptions } from "../../api/handler-types.js";
-import { describeError, isPermanent, isRetryLater, StepFailedError } from "../../api/job-errors.js";
-import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-entry.js";
-import { retryDelayMs } from "../../store/retry-delay.js";
-import { resultJson } from "../result-json.js";
-import { type Ended, refused, refusing, type StepCall } from "./call.js";
-import { declareUndo } from "./declare-undo.js";
-import type { HandlerRun } from "./handler-run.js";
-import { inSequence, type Performed, perform, type StepArguments } from "./perform-step.js";
-import { replayCause, replayError, replayWatchedError, storeError } from "./stored-error.js";
-import { IN_SLOT_MS_MAX, outlastOlderWorkers } from "./wait-calls.js";
+import type { Transaction } from "../../../coordination/transact/transaction.ts";
+import { checkStep } from "../../api/argument-checks.ts";
+import type { StepOptions } from "../../api/handler-types.ts";
+import { describeError, isPermanent, isRetryLater, StepFailedError } from "../../api/job-errors.ts";
+import { finishedStep, RESULT_BYTES_MAX, reopened } from "../../store/journal-entry.ts";
+import { retryDelayMs } from "../../store/retry-delay.ts";
+import { resultJson } from "../result-json.ts";
+import { type Ended, refused, refusing, type StepCall } from "./call.ts";
+import { declareUndo } from "./declare-undo.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { inSequence, type Performed, perform, type StepArguments } from "./perform-step.ts";
+import { replayCause, replayError, replayWatchedError, storeError } from "./stored-error.ts";
+import { IN_SLOT_MS_MAX, outlastOlderWorkers } from "./wait-calls.ts";
 
 /** Replays the outcome of a step, or runs the step until it has one. */
 export function reachStep(

@@ -1,12 +1,12 @@
-import type { Timer } from "@d-engine/core";
-import { parseEntryKey } from "../../store/journal-entry.js";
-import type { Call } from "./call.js";
-import { cancelOpenCalls, precedesCancellation } from "./cancellation.js";
-import type { HandlerRun } from "./handler-run.js";
-import { awaitsOthers, type EndedWait, isBlocking, isExternal } from "./open-waits.js";
-import { skippedCall } from "./replay-check.js";
-import { asksForOriginal, guardError, lostClassError } from "./review-end.js";
-import { IN_SLOT_MS_MAX } from "./wait-calls.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { parseEntryKey } from "../../store/journal-entry.ts";
+import type { Call } from "./call.ts";
+import { cancelOpenCalls, precedesCancellation } from "./cancellation.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { awaitsOthers, type EndedWait, isBlocking, isExternal } from "./open-waits.ts";
+import { skippedCall } from "./replay-check.ts";
+import { asksForOriginal, guardError, lostClassError } from "./review-end.ts";
+import { IN_SLOT_MS_MAX } from "./wait-calls.ts";
 
 /** A message or a cancellation goes to a wait that may have lost a race only after this much rest. */
 const lastResortMs = 1_000;

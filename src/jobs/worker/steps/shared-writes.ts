@@ -1,7 +1,8 @@
-import { type ExchangeChange, exchange } from "@d-engine/client/internal";
-import type { ExchangeSupport } from "../../core/exchanges.js";
-import type { Membership } from "../../core/presence.js";
-import type { QueueStore } from "../../store/queue-store.js";
+import { exchange } from "../../../client/api/kv/exchange.ts";
+import type { ExchangeChange } from "../../../wire/codec/exchange.ts";
+import type { ExchangeSupport } from "../../core/exchanges.ts";
+import type { Membership } from "../../core/presence.ts";
+import type { QueueStore } from "../../store/queue-store.ts";
 
 /** Output has batches of its own, so that no step waits for a large one. */
 export type WriteKind = "step" | "output";

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import type { LazySignal } from "@d-engine/coordination/internal";
-import type { StepContext } from "../../api/handler-types.js";
-import type { AttemptPort } from "./attempt-port.js";
-import type { StepCall } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
-import type { StepAttempt } from "./working-steps.js";
+import type { LazySignal } from "../../../coordination/internal/lazy-signal.ts";
+import type { StepContext } from "../../api/handler-types.ts";
+import type { AttemptPort } from "./attempt-port.ts";
+import type { StepCall } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import type { StepAttempt } from "./working-steps.ts";
 
 /** The argument of a step's function. Its key and signal are made on first use. */
 export class LazyStepContext implements StepContext {

@@ -1,7 +1,7 @@
 import { isNativeError } from "node:util/types";
-import { describeError, property, truncated } from "../../api/job-errors.js";
-import type { StoredError } from "../../store/journal-entry.js";
-import { type ErrorClasses, findClass, noteClass } from "./error-classes.js";
+import { describeError, property, truncated } from "../../api/job-errors.ts";
+import type { StoredError } from "../../store/journal-entry.ts";
+import { type ErrorClasses, findClass, noteClass } from "./error-classes.ts";
 
 /** The characters of an error's messages and fields, with those of its causes. */
 const charsMax = 8_000;

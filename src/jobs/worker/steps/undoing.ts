@@ -1,23 +1,23 @@
-import type { Timer } from "@d-engine/core";
-import type { StepContext, StepOptions, UndoContext } from "../../api/handler-types.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { StepContext, StepOptions, UndoContext } from "../../api/handler-types.ts";
 import {
   describeError,
   isCancellation,
   isPermanent,
   PermanentFailure,
-} from "../../api/job-errors.js";
-import { finishedStep, isStep, type StepEntry } from "../../store/journal-entry.js";
-import { handBack } from "../../store/outcome.js";
-import { type LoadedUndo, undosInOrder } from "../../store/read-journal.js";
-import { retryDelayMs } from "../../store/retry-delay.js";
-import { UNDO_ATTEMPTS, undoName } from "../../store/undoing.js";
-import { Call, type Ended, overError } from "./call.js";
-import { findInBackground } from "./cancellation.js";
-import type { HandlerRun } from "./handler-run.js";
-import { inSequence, perform } from "./perform-step.js";
-import { CAN_REJECT_QUIETLY, quietly } from "./quiet-rejection.js";
-import { idempotencyKeyOf } from "./step-context.js";
-import { replayError } from "./stored-error.js";
+} from "../../api/job-errors.ts";
+import { finishedStep, isStep, type StepEntry } from "../../store/journal-entry.ts";
+import { handBack } from "../../store/outcome.ts";
+import { type LoadedUndo, undosInOrder } from "../../store/read-journal.ts";
+import { retryDelayMs } from "../../store/retry-delay.ts";
+import { UNDO_ATTEMPTS, undoName } from "../../store/undoing.ts";
+import { Call, type Ended, overError } from "./call.ts";
+import { findInBackground } from "./cancellation.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { inSequence, perform } from "./perform-step.ts";
+import { CAN_REJECT_QUIETLY, quietly } from "./quiet-rejection.ts";
+import { idempotencyKeyOf } from "./step-context.ts";
+import { replayError } from "./stored-error.ts";
 
 /** How long a handler that seems stuck may take to reach a step, on top of twice the time that it once took. */
 const patienceMs = { usual: 1_000, afterOtherWork: 10_000 };

@@ -1,9 +1,9 @@
-import { UNAWAITED_LOCK } from "@d-engine/coordination/internal";
-import { NEVER } from "../../store/job-record.js";
-import type { WaitEntry } from "../../store/journal-entry.js";
-import { type Call, refused, refusing } from "./call.js";
-import type { HandlerRun } from "./handler-run.js";
-import { type Moment, momentOf } from "./open-waits.js";
+import { UNAWAITED_LOCK } from "../../../coordination/internal/task.ts";
+import { NEVER } from "../../store/job-record.ts";
+import type { WaitEntry } from "../../store/journal-entry.ts";
+import { type Call, refused, refusing } from "./call.ts";
+import type { HandlerRun } from "./handler-run.ts";
+import { type Moment, momentOf } from "./open-waits.ts";
 
 /** A wait under a lock and a step's backoff may keep the job in its slot for this long. */
 export const IN_SLOT_MS_MAX = 5_000;

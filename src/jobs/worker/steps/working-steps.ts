@@ -3,10 +3,10 @@ import {
   openScope,
   runInScope,
   type Scope,
-  type Task,
-} from "@d-engine/coordination/internal";
-import type { Write } from "./attempt-port.js";
-import type { Call, StepCall } from "./call.js";
+} from "../../../coordination/internal/scopes.ts";
+import type { Task } from "../../../coordination/internal/task.ts";
+import type { Write } from "./attempt-port.ts";
+import type { Call, StepCall } from "./call.ts";
 
 /** One call of a step's function. After a timeout, it is over although the function may still run. */
 export interface StepAttempt {

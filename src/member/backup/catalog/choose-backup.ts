@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
-import { shellWord } from "@d-engine/core/internal";
-import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
-import { storeChanges } from "./old-succession.js";
-import type { Catalog, StoredLine } from "./stored-line.js";
-import { isPredecessor, Succession } from "./succession.js";
+import { EngineError } from "../../../base/errors.ts";
+import { shellWord } from "../../../base/shell-word.ts";
+import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.ts";
+import { storeChanges } from "./old-succession.ts";
+import type { Catalog, StoredLine } from "./stored-line.ts";
+import { isPredecessor, Succession } from "./succession.ts";
 
 /** The last point to restore: a Unix time in milliseconds, or a revision. */
 export type RestoreLimit =

@@ -4,11 +4,11 @@ import {
   NO_PROGRESS,
   named,
   type Stored,
-} from "../format/backup-name.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import { type Choice, chosenLine } from "./choose-backup.js";
-import { type Catalog, readCatalog, type StoredLine } from "./stored-line.js";
-import { Succession } from "./succession.js";
+} from "../format/backup-name.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import { type Choice, chosenLine } from "./choose-backup.ts";
+import { type Catalog, readCatalog, type StoredLine } from "./stored-line.ts";
+import { Succession } from "./succession.ts";
 
 /** Stores an object that says everything in its name, so that a listing is enough to read it. */
 export function writeRecord(target: BackupTarget, { name }: Stored): Promise<void> {

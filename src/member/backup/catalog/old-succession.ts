@@ -1,13 +1,13 @@
 /* Versions 0.3.0 and 0.4.0 record no links, so only times can order their backups. */
-import { RESTORED_REVISION_GAP } from "@d-engine/kv";
+import { RESTORED_REVISION_GAP } from "../../../store/kv/snapshot/restore-backup.ts";
 import {
   compareProgress,
   type Link,
   NO_PROGRESS,
   type StoredBackup,
   type StoredPiece,
-} from "../format/backup-name.js";
-import type { StoredLine } from "./stored-line.js";
+} from "../format/backup-name.ts";
+import type { StoredLine } from "./stored-line.ts";
 
 /** Returns the links that `line`, which has none, would probably have recorded. */
 export function guessedLinks(line: StoredLine, withData: readonly StoredLine[]) {

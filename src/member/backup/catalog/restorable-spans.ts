@@ -1,6 +1,6 @@
-import { compareProgress, type Progress } from "../format/backup-name.js";
-import { endOf } from "./choose-backup.js";
-import type { StoredLine } from "./stored-line.js";
+import { compareProgress, type Progress } from "../format/backup-name.ts";
+import { endOf } from "./choose-backup.ts";
+import type { StoredLine } from "./stored-line.ts";
 
 export interface Point {
   readonly atMs: number;

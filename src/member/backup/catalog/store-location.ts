@@ -1,11 +1,11 @@
 import { buffer } from "node:stream/consumers";
-import { isEngineError } from "@d-engine/core";
-import type { BackupKey } from "../format/backup-key.js";
-import type { Stored } from "../format/backup-name.js";
-import { decryptedIfNeeded } from "../format/encryption.js";
-import { writeObject } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { StoredLine } from "./stored-line.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import type { Stored } from "../format/backup-name.ts";
+import { decryptedIfNeeded } from "../format/encryption.ts";
+import { writeObject } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { StoredLine } from "./stored-line.ts";
 
 /** Where a store ran when it began to back up. It is the content of a home, as JSON. */
 export interface StoreLocation {

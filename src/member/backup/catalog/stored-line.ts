@@ -1,4 +1,4 @@
-import { RESTORED_REVISION_GAP } from "@d-engine/kv";
+import { RESTORED_REVISION_GAP } from "../../../store/kv/snapshot/restore-backup.ts";
 import {
   clusterOf,
   compareProgress,
@@ -11,8 +11,8 @@ import {
   type StoredBackup,
   type StoredPiece,
   stemOf,
-} from "../format/backup-name.js";
-import type { BackupTarget, TargetEntry } from "../targets/backup-target.js";
+} from "../format/backup-name.ts";
+import type { BackupTarget, TargetEntry } from "../targets/backup-target.ts";
 
 /** A target's objects by line. */
 export type Catalog = ReadonlyMap<string, StoredLine>;

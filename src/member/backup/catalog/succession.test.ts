@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { named } from "../format/backup-name.js";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
-import { NoBackupError, restorePlans } from "./choose-backup.js";
-import { recordChoice } from "./line-records.js";
-import { readCatalog } from "./stored-line.js";
+import { named } from "../format/backup-name.ts";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
+import { NoBackupError, restorePlans } from "./choose-backup.ts";
+import { recordChoice } from "./line-records.ts";
+import { readCatalog } from "./stored-line.ts";
 
 const hour = 3_600_000;
 const year = 365 * 24 * hour;

@@ -1,6 +1,6 @@
-import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
-import { guessedLinks } from "./old-succession.js";
-import { type Catalog, StoredLine } from "./stored-line.js";
+import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.ts";
+import { guessedLinks } from "./old-succession.ts";
+import { type Catalog, StoredLine } from "./stored-line.ts";
 
 /** A link, with the line that it leads to. */
 export interface Edge extends Link {

@@ -2,14 +2,17 @@ import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { Readable } from "node:stream";
-import { checkOf, declareCall, isOptions, isText } from "@d-engine/client/internal";
-import { encodeSnapshotRecords } from "@d-engine/codec";
-import { EngineError, problemOf, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { BackupKey, type BackupSecrets } from "./backup-key.js";
-import { decompressedIfNeeded, startsCompressed } from "./compression.js";
-import { corrupt } from "./corrupt.js";
-import { decrypted, startsEncrypted } from "./encryption.js";
-import type { SnapshotPieces } from "./read-snapshot.js";
+import { EngineError } from "../../../base/errors.ts";
+import { problemOf } from "../../../base/settings/setting-rule.ts";
+import { checkOf, isOptions, isText } from "../../../client/api/arguments/checks.ts";
+import { declareCall } from "../../../client/api/arguments/declare-call.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
+import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
+import { BackupKey, type BackupSecrets } from "./backup-key.ts";
+import { decompressedIfNeeded, startsCompressed } from "./compression.ts";
+import { corrupt } from "./corrupt.ts";
+import { decrypted, startsEncrypted } from "./encryption.ts";
+import type { SnapshotPieces } from "./read-snapshot.ts";
 
 /** A backup file that has passed checksum verification. */
 export interface BackupFile {

@@ -1,5 +1,5 @@
 import { randomBytes, scrypt } from "node:crypto";
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 
 /** The result of scrypt for one salt. */
 export interface DerivedKey {

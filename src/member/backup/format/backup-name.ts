@@ -20,7 +20,7 @@
  * pieces of two histories never link up. Files and objects with any other name are never read or
  * deleted.
  */
-import { assertNever } from "@d-engine/core";
+import { assertNever } from "../../../base/invariant.ts";
 
 /** The fields that all names have. */
 export interface BackupFacts {

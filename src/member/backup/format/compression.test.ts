@@ -3,7 +3,7 @@ import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { compressed, decompressedIfNeeded } from "./compression.js";
+import { compressed, decompressedIfNeeded } from "./compression.ts";
 
 /** Reuses one buffer, as some sources do. */
 async function* inPieces(bytes, size = 100_000) {

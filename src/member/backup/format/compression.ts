@@ -5,9 +5,9 @@
 import { Readable } from "node:stream";
 import { promisify } from "node:util";
 import { createGunzip, gzip } from "node:zlib";
-import { byStart, type Pieces } from "./by-start.js";
-import { corrupt } from "./corrupt.js";
-import { inBlocks } from "./in-blocks.js";
+import { byStart, type Pieces } from "./by-start.ts";
+import { corrupt } from "./corrupt.ts";
+import { inBlocks } from "./in-blocks.ts";
 
 const blockBytes = 256 * 1024;
 /** After a block that has not shrunk by a tenth, this many are stored as they are. */

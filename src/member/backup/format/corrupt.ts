@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 
 /** Throws `DATA_CORRUPTION` for the backup at `path`. */
 export function corrupt(path: string, problem: string): never {

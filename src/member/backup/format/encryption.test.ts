@@ -1,9 +1,9 @@
 import crypto, { createHash, randomBytes } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { beforeAll, describe, expect, it } from "vitest";
-import { reportSuccessAsUndefined } from "../../../../tools/checks/undefined-success.js";
-import { BackupKey } from "./backup-key.js";
-import { decrypted, encrypted } from "./encryption.js";
+import { reportSuccessAsUndefined } from "../../../../tools/checks/undefined-success.ts";
+import { BackupKey } from "./backup-key.ts";
+import { decrypted, encrypted } from "./encryption.ts";
 
 const secret = "correct horse battery staple";
 const [header, plainChunk, chunk] = [80, 65_536, 65_552];

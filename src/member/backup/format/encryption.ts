@@ -18,11 +18,11 @@
  * the master key.
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from "node:crypto";
-import { EngineError } from "@d-engine/core";
-import type { BackupKey } from "./backup-key.js";
-import { byStart, chained, type Pieces } from "./by-start.js";
-import { corrupt } from "./corrupt.js";
-import { inBlocks } from "./in-blocks.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { BackupKey } from "./backup-key.ts";
+import { byStart, chained, type Pieces } from "./by-start.ts";
+import { corrupt } from "./corrupt.ts";
+import { inBlocks } from "./in-blocks.ts";
 
 const [oldMagic, magic] = ["dengenc1", "dengenc2"];
 const [saltEnd, checkEnd, randomEnd, nameEnd, hashBytes] = [24, 40, 56, 72, 8];

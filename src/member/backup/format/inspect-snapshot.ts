@@ -1,25 +1,23 @@
-import { declareOptions, isOneOf } from "@d-engine/client/internal";
-import { decodeConfigurationRecord, SNAPSHOT_FORMAT, type SnapshotMeta } from "@d-engine/codec";
-import {
-  assertNever,
-  EngineError,
-  type MembershipConfiguration,
-  type NodeId,
-  SNAPSHOT_NAMESPACE,
-  type SnapshotRecord,
-} from "@d-engine/core";
-import { KvSnapshotReader } from "@d-engine/kv";
-import { readSystemRecord } from "@d-engine/node";
-import { readAlarmRecord } from "@d-engine/node/internal";
-import { isSecrets, type ReadBackupOptions, withoutSeal } from "./backup-file.js";
-import { BackupKey } from "./backup-key.js";
-import { decryptedIfNeeded } from "./encryption.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import { isOneOf } from "../../../client/api/arguments/checks.ts";
+import { declareOptions } from "../../../client/api/arguments/declare-call.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { KvSnapshotReader } from "../../../store/kv/snapshot/store-reader.ts";
+import { decodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import { SNAPSHOT_FORMAT, type SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { readAlarmRecord, readSystemRecord } from "../../node/members/system-records.ts";
+import { isSecrets, type ReadBackupOptions, withoutSeal } from "./backup-file.ts";
+import { BackupKey } from "./backup-key.ts";
+import { decryptedIfNeeded } from "./encryption.ts";
 import {
   orCorrupt,
   readSnapshot,
   type SnapshotPart,
   type SnapshotPieces,
-} from "./read-snapshot.js";
+} from "./read-snapshot.ts";
 
 /** The result of `inspectSnapshot`. */
 export interface SnapshotSummary {

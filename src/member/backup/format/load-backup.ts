@@ -1,10 +1,12 @@
-import type { SnapshotMeta } from "@d-engine/codec";
-import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import type { PageStore } from "@d-engine/core/internal";
-import { KvStateMachine, type KvView } from "@d-engine/kv";
-import { openScratchPages } from "@d-engine/storage/internal";
-import { OfflinePages } from "./offline-pages.js";
-import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { PageStore } from "../../../raft/ports/page-store.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { KvView } from "../../../store/kv/kv-view.ts";
+import { openScratchPages } from "../../../store/storage/node/open-file-storage.ts";
+import type { SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { OfflinePages } from "./offline-pages.ts";
+import { readSnapshot, type SnapshotPieces } from "./read-snapshot.ts";
 
 /**
  * Loads the key-value store from a backup or snapshot. The view cannot be closed, so it has no

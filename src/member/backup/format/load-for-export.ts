@@ -1,10 +1,11 @@
-import type { SnapshotMeta } from "@d-engine/codec";
-import { EngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import type { PageStore } from "@d-engine/core/internal";
-import type { KvView } from "@d-engine/kv";
-import { ExportRestoration } from "@d-engine/kv/internal";
-import { Spiller } from "@d-engine/node/internal";
-import { readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { PageStore } from "../../../raft/ports/page-store.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
+import type { KvView } from "../../../store/kv/kv-view.ts";
+import { ExportRestoration } from "../../../store/kv/snapshot/export-restoration.ts";
+import type { SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { Spiller } from "../../node/driver/checkpoints/flush-pages.ts";
+import { readSnapshot, type SnapshotPieces } from "./read-snapshot.ts";
 
 export interface ExportedStore {
   /** Has keys, leases and users, but no history or sessions. */

@@ -1,7 +1,7 @@
-import { realTime } from "@d-engine/core";
-import type { ChangedPages, PagedState, PageStore } from "@d-engine/core/internal";
-import { Spiller } from "@d-engine/node/internal";
-import { nodeClock } from "@d-engine/storage";
+import { realTime } from "../../../base/timing/real-time.ts";
+import type { ChangedPages, PagedState, PageStore } from "../../../raft/ports/page-store.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { Spiller } from "../../node/driver/checkpoints/flush-pages.ts";
 
 /** Bounds the memory and the scratch files of a store that a tool loads or changes. */
 export class OfflinePages {

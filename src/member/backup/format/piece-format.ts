@@ -16,15 +16,13 @@
  * were found in the log at a start. They may be much older than that mark.
  */
 import { crc32 } from "node:zlib";
-import {
-  CodecError,
-  decodeWriteCommand,
-  keyToString,
-  Reader,
-  stampOf,
-  Writer,
-} from "@d-engine/codec";
-import { corrupt } from "./corrupt.js";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { stampOf } from "../../../wire/codec/write-marks.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { corrupt } from "./corrupt.ts";
 
 const magic = Buffer.from("denglog1");
 const crcBytes = 4;

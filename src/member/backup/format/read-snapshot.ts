@@ -1,6 +1,9 @@
-import { CodecError, SnapshotDecoder, type SnapshotMeta } from "@d-engine/codec";
-import { EngineError, type SnapshotRecord } from "@d-engine/core";
-import { decompressedIfNeeded } from "./compression.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { SnapshotDecoder } from "../../../wire/codec/snapshot-decoder.ts";
+import type { SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { decompressedIfNeeded } from "./compression.ts";
 
 /** A snapshot file in pieces of any size, such as `SnapshotFile.pieces` or a file stream. */
 export type SnapshotPieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;

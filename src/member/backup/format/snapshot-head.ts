@@ -1,8 +1,10 @@
-import { decodeConfigurationRecord, type SnapshotMeta } from "@d-engine/codec";
-import { type MembershipConfiguration, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { KvSnapshotReader } from "@d-engine/kv";
-import { corrupt } from "./corrupt.js";
-import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.js";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
+import { KvSnapshotReader } from "../../../store/kv/snapshot/store-reader.ts";
+import { decodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import type { SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { corrupt } from "./corrupt.ts";
+import { orCorrupt, readSnapshot, type SnapshotPieces } from "./read-snapshot.ts";
 
 export interface SnapshotHead {
   readonly meta: SnapshotMeta;

@@ -1,15 +1,9 @@
-import {
-  encodeConfigurationRecord,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  type SnapshotMeta,
-} from "@d-engine/codec";
-import {
-  type MembershipConfiguration,
-  SNAPSHOT_NAMESPACE,
-  type StateMachine,
-} from "@d-engine/core";
-import { nextTurn } from "./offline-pages.js";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { SNAPSHOT_NAMESPACE, type StateMachine } from "../../../raft/ports/state-machine.ts";
+import { encodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import { encodeSnapshotMeta, type SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
+import { nextTurn } from "./offline-pages.ts";
 
 /** A state that can be written as a snapshot without a running node. */
 export interface OfflineState {

@@ -1,12 +1,13 @@
-import { LOG_ORIGIN, type MembershipConfiguration, type NodeId } from "@d-engine/core";
-import { openScratchPages } from "@d-engine/storage/internal";
+import { LOG_ORIGIN, type NodeId } from "../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { openScratchPages } from "../../../store/storage/node/open-file-storage.ts";
 import {
   type BackupSource,
   backupPieces,
   snapshotOf,
   verifyPlainBackup,
-} from "../format/backup-file.js";
-import { type LatestOptions, loadLatest } from "./load-latest.js";
+} from "../format/backup-file.ts";
+import { type LatestOptions, loadLatest } from "./load-latest.ts";
 
 /** A state that backups hold: an unencrypted file, one stored backup, or a point of a target. */
 export type BackupPoint =

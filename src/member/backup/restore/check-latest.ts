@@ -1,11 +1,11 @@
-import type { PageStore } from "@d-engine/core/internal";
-import { KvBackupTransform } from "@d-engine/kv";
-import { corrupt } from "../format/corrupt.js";
-import { type SnapshotSummary, summaryOf } from "../format/inspect-snapshot.js";
-import { readSnapshotHead } from "../format/snapshot-head.js";
-import { backupSource } from "../targets/backup-source.js";
-import { type LatestOptions, type LoadedLatest, loadLatest } from "./load-latest.js";
-import { restoredRecord } from "./restore-backup.js";
+import type { PageStore } from "../../../raft/ports/page-store.ts";
+import { KvBackupTransform } from "../../../store/kv/snapshot/restore-backup.ts";
+import { corrupt } from "../format/corrupt.ts";
+import { type SnapshotSummary, summaryOf } from "../format/inspect-snapshot.ts";
+import { readSnapshotHead } from "../format/snapshot-head.ts";
+import { backupSource } from "../targets/backup-source.ts";
+import { type LatestOptions, type LoadedLatest, loadLatest } from "./load-latest.ts";
+import { restoredRecord } from "./restore-backup.ts";
 
 export interface CheckedLatest extends LoadedLatest {
   /** Describes the state after the last piece. */

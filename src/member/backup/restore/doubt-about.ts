@@ -1,6 +1,6 @@
-import { hasRevision, pointText, type RestoreLimit, selectorOf } from "../catalog/choose-backup.js";
-import type { Catalog, StoredLine } from "../catalog/stored-line.js";
-import { isPredecessor, type Succession } from "../catalog/succession.js";
+import { hasRevision, pointText, type RestoreLimit, selectorOf } from "../catalog/choose-backup.ts";
+import type { Catalog, StoredLine } from "../catalog/stored-line.ts";
+import { isPredecessor, type Succession } from "../catalog/succession.ts";
 
 interface Restore {
   readonly catalog: Catalog;

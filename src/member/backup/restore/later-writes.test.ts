@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
 
 describe("a restore to an earlier point", () => {
   it("says that it leaves out writes that were uploaded after a crash, and how to get them", async () => {

@@ -1,9 +1,9 @@
-import { pointText, selectorOf } from "../catalog/choose-backup.js";
-import { type Catalog, readCatalog, type StoredLine } from "../catalog/stored-line.js";
-import { Succession } from "../catalog/succession.js";
-import { compareProgress, type Progress, type StoredBackup } from "../format/backup-name.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { Restorable } from "./load-restorable.js";
+import { pointText, selectorOf } from "../catalog/choose-backup.ts";
+import { type Catalog, readCatalog, type StoredLine } from "../catalog/stored-line.ts";
+import { Succession } from "../catalog/succession.ts";
+import { compareProgress, type Progress, type StoredBackup } from "../format/backup-name.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { Restorable } from "./load-restorable.ts";
 
 /** Returns a warning if `target` has writes of the same store that `backup` lacks. */
 export async function laterWrites(

@@ -1,20 +1,22 @@
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import type { PageStore, StoreOrigin } from "@d-engine/core/internal";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { PageStore } from "../../../raft/ports/page-store.ts";
+import type { StoreOrigin } from "../../../raft/ports/storage-engine.ts";
 import {
   isWithin,
   pointText,
   type RestoreLimit,
   type RestorePlan,
   restorePlans,
-} from "../catalog/choose-backup.js";
-import { type Catalog, readCatalog } from "../catalog/stored-line.js";
-import { Succession } from "../catalog/succession.js";
-import type { BackupKey } from "../format/backup-key.js";
-import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import { doubtAbout } from "./doubt-about.js";
-import { laterLogins, lateWrites } from "./later-writes.js";
-import { loadRestorable, type Restorable } from "./load-restorable.js";
+} from "../catalog/choose-backup.ts";
+import { type Catalog, readCatalog } from "../catalog/stored-line.ts";
+import { Succession } from "../catalog/succession.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import { compareProgress, type StoredBackup, type StoredPiece } from "../format/backup-name.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import { doubtAbout } from "./doubt-about.ts";
+import { laterLogins, lateWrites } from "./later-writes.ts";
+import { loadRestorable, type Restorable } from "./load-restorable.ts";
 
 export interface LatestOptions {
   readonly target: BackupTarget;

@@ -1,19 +1,19 @@
 import { createHash } from "node:crypto";
-import type { MembershipConfiguration } from "@d-engine/core";
-import type { PageStore } from "@d-engine/core/internal";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { PageStore } from "../../../raft/ports/page-store.ts";
 import {
   type BackupSource,
   snapshotOf,
   unchangedSnapshot,
   verifySource,
-} from "../format/backup-file.js";
-import type { StoredBackup } from "../format/backup-name.js";
-import { corrupt } from "../format/corrupt.js";
-import { loadStore } from "../format/load-backup.js";
-import { readSnapshotHead } from "../format/snapshot-head.js";
-import { snapshotPieces } from "../format/snapshot-pieces.js";
-import { backupSource } from "../targets/backup-source.js";
-import { type Replayed, type ReplaySetup, replayPieces } from "./replay-pieces.js";
+} from "../format/backup-file.ts";
+import type { StoredBackup } from "../format/backup-name.ts";
+import { corrupt } from "../format/corrupt.ts";
+import { loadStore } from "../format/load-backup.ts";
+import { readSnapshotHead } from "../format/snapshot-head.ts";
+import { snapshotPieces } from "../format/snapshot-pieces.ts";
+import { backupSource } from "../targets/backup-source.ts";
+import { type Replayed, type ReplaySetup, replayPieces } from "./replay-pieces.ts";
 
 /** A verified state that a data directory can be made from. */
 export interface Restorable extends Replayed {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { named } from "../format/backup-name.js";
-import { framed, PieceWriter, unframed } from "../format/piece-format.js";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
-import { laterWrites } from "./later-writes.js";
+import { named } from "../format/backup-name.ts";
+import { framed, PieceWriter, unframed } from "../format/piece-format.ts";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
+import { laterWrites } from "./later-writes.ts";
 
 /** Returns a store with a full backup of revision 1, and a piece with revision 2. */
 async function withPiece() {

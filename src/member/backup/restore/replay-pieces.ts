@@ -1,13 +1,14 @@
-import { EngineError, isEngineError, type LogIndex } from "@d-engine/core";
-import type { KvStateMachine } from "@d-engine/kv";
-import { pointText, type RestoreLimit, type RestorePlan } from "../catalog/choose-backup.js";
-import { readCatalog, type StoredLine } from "../catalog/stored-line.js";
-import type { BackupKey } from "../format/backup-key.js";
-import type { StoredPiece } from "../format/backup-name.js";
-import { nextTurn, type OfflinePages } from "../format/offline-pages.js";
-import { type CommandGroup, groupsOf } from "../format/piece-format.js";
-import { readPiece } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { pointText, type RestoreLimit, type RestorePlan } from "../catalog/choose-backup.ts";
+import { readCatalog, type StoredLine } from "../catalog/stored-line.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import type { StoredPiece } from "../format/backup-name.ts";
+import { nextTurn, type OfflinePages } from "../format/offline-pages.ts";
+import { type CommandGroup, groupsOf } from "../format/piece-format.ts";
+import { readPiece } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
 
 export interface ReplaySetup {
   readonly target: BackupTarget;

@@ -1,20 +1,14 @@
-import {
-  CodecError,
-  encodeConfigurationRecord,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  newerVersion,
-  type SnapshotMeta,
-} from "@d-engine/codec";
-import {
-  EngineError,
-  LOG_ORIGIN,
-  type Member,
-  SNAPSHOT_NAMESPACE,
-  type SnapshotRecord,
-} from "@d-engine/core";
-import { KvBackupTransform } from "@d-engine/kv";
-import { readSnapshot, type SnapshotPieces } from "../format/read-snapshot.js";
+import { EngineError } from "../../../base/errors.ts";
+import { LOG_ORIGIN } from "../../../base/ids.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { KvBackupTransform } from "../../../store/kv/snapshot/restore-backup.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { encodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import { encodeSnapshotMeta, type SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
+import { newerVersion } from "../../../wire/codec/unknown-field.ts";
+import { readSnapshot, type SnapshotPieces } from "../format/read-snapshot.ts";
 
 /** Rewrites a backup's state machine records for a new cluster. Use one instance per backup. */
 export interface BackupTransform {

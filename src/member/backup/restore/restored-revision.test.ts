@@ -1,6 +1,6 @@
-import { decodeWriteCommand } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { provisionalRevision, raiseCommand, restoredRevision } from "./restored-revision.js";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { provisionalRevision, raiseCommand, restoredRevision } from "./restored-revision.ts";
 
 const wallMs = 1_800_000_000_123;
 const micros = wallMs * 1_000;

@@ -1,6 +1,7 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import type { StoreOrigin } from "@d-engine/core/internal";
-import { RESTORED_REVISION_GAP } from "@d-engine/kv";
+import type { StoreOrigin } from "../../../raft/ports/storage-engine.ts";
+import { RESTORED_REVISION_GAP } from "../../../store/kv/snapshot/restore-backup.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
 
 /** Revisions from here on come from a clock. As microseconds, this is a time in 1978. */
 const clockRevisionsFrom = 2 ** 48;

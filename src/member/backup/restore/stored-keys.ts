@@ -1,7 +1,11 @@
-import { EngineError, invariant } from "@d-engine/core";
-import { type KvRecord, type KvView, prefixRange, recordValue, visibleLease } from "@d-engine/kv";
-import { openScratchPages } from "@d-engine/storage/internal";
-import { loadForExport } from "../format/load-for-export.js";
+import { EngineError } from "../../../base/errors.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { KvView } from "../../../store/kv/kv-view.ts";
+import { visibleLease } from "../../../store/kv/leases/lease.ts";
+import { prefixRange } from "../../../store/kv/prefix-range.ts";
+import { type KvRecord, recordValue } from "../../../store/kv/records/record.ts";
+import { openScratchPages } from "../../../store/storage/node/open-file-storage.ts";
+import { loadForExport } from "../format/load-for-export.ts";
 
 export interface StoredKey {
   /** One character per byte. */

@@ -1,13 +1,13 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 import {
   checkTypedPath,
   type Mistake,
   nameMistake,
   valueMistake,
-} from "@d-engine/platform/internal";
+} from "../../../platform/user-files/typed-path.ts";
 
 /** Where backups are kept. */
 export type BackupLocation =

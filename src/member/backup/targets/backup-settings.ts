@@ -1,14 +1,10 @@
-import {
-  choice,
-  integer,
-  isEngineError,
-  type SettingConflict,
-  type SettingRules,
-} from "@d-engine/core";
-import { secretsOf } from "../format/backup-key.js";
-import { parseEndpoint, parseLocation } from "./backup-location.js";
-import type { BackupCredentials, BackupCredentialsProvider } from "./s3/backup-credentials.js";
-import { checkedRegion } from "./s3/s3-account.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { choice, integer, type SettingRules } from "../../../base/settings/setting-rule.ts";
+import type { SettingConflict } from "../../../raft/options.ts";
+import { secretsOf } from "../format/backup-key.ts";
+import { parseEndpoint, parseLocation } from "./backup-location.ts";
+import type { BackupCredentials, BackupCredentialsProvider } from "./s3/backup-credentials.ts";
+import { checkedRegion } from "./s3/s3-account.ts";
 
 /** Settings of backups. An empty string means not set. */
 export interface BackupSettings {

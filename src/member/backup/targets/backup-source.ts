@@ -1,9 +1,9 @@
 import { buffer } from "node:stream/consumers";
-import type { BackupSource } from "../format/backup-file.js";
-import type { BackupKey } from "../format/backup-key.js";
-import { decrypted, encrypted } from "../format/encryption.js";
-import { framed, unframed } from "../format/piece-format.js";
-import type { BackupTarget } from "./backup-target.js";
+import type { BackupSource } from "../format/backup-file.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import { decrypted, encrypted } from "../format/encryption.ts";
+import { framed, unframed } from "../format/piece-format.ts";
+import type { BackupTarget } from "./backup-target.ts";
 
 interface Named {
   readonly name: string;

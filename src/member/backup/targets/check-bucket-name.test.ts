@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { checkBucketName } from "./check-bucket-name.js";
+import { EngineError } from "../../../base/errors.ts";
+import { checkBucketName } from "./check-bucket-name.ts";
 
 const empty = () => ({ list: async () => [] });
 const used = () => ({ list: async () => [{ name: "backup", bytes: 1 }] });

@@ -1,8 +1,8 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import { warnOfMistake } from "@d-engine/platform/internal";
-import { nodeClock } from "@d-engine/storage";
-import { bucketMistake, parseLocation } from "./backup-location.js";
-import type { BackupTarget } from "./backup-target.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { warnOfMistake } from "../../../platform/user-files/typed-path.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { bucketMistake, parseLocation } from "./backup-location.ts";
+import type { BackupTarget } from "./backup-target.ts";
 
 const listingMsMax = 5_000;
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { expect, it, onTestFinished } from "vitest";
-import { DirectoryTarget } from "./directory-target.js";
+import { DirectoryTarget } from "./directory-target.ts";
 
 function newTarget(subfolder = "") {
   const folder = mkdtempSync(join(tmpdir(), "target-"));

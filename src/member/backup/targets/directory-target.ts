@@ -1,13 +1,14 @@
 import { createReadStream } from "node:fs";
 import { mkdir, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { localSystem } from "@d-engine/storage";
-import { errnoOf, refuseGarbledPath, storageError } from "@d-engine/storage/internal";
-import { BACKUP_NAME_START } from "../format/backup-name.js";
-import { inBlocks } from "../format/in-blocks.js";
-import type { BackupTarget, TargetEntry } from "./backup-target.js";
-import { unfinishedFile, writeNewFile } from "./new-file.js";
+import { EngineError } from "../../../base/errors.ts";
+import { refuseGarbledPath } from "../../../platform/user-files/typed-path.ts";
+import { localSystem } from "../../../store/storage/node/local-system.ts";
+import { errnoOf, storageError } from "../../../store/storage/storage-errors.ts";
+import { BACKUP_NAME_START } from "../format/backup-name.ts";
+import { inBlocks } from "../format/in-blocks.ts";
+import type { BackupTarget, TargetEntry } from "./backup-target.ts";
+import { unfinishedFile, writeNewFile } from "./new-file.ts";
 
 /** The disk of the data directory, which a target may share. */
 export interface DataDisk {

@@ -2,9 +2,10 @@ import { fsync } from "node:fs";
 import { constants, type FileHandle, open, readdir, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { EngineError, type EngineErrorCode } from "@d-engine/core";
-import { pathMistake } from "@d-engine/platform/internal";
-import { localSystem, nodeFileSystem } from "@d-engine/storage";
+import { EngineError, type EngineErrorCode } from "../../../base/errors.ts";
+import { pathMistake } from "../../../platform/user-files/typed-path.ts";
+import { localSystem } from "../../../store/storage/node/local-system.ts";
+import { nodeFileSystem } from "../../../store/storage/node/node-file-system.ts";
 
 const { files } = localSystem;
 

@@ -1,13 +1,13 @@
-import type { Logger } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { type BackupLocation, parseLocation } from "./backup-location.js";
-import type { ResolvedBackupSettings } from "./backup-settings.js";
-import type { BackupTarget } from "./backup-target.js";
-import { type DataDisk, DirectoryTarget } from "./directory-target.js";
-import { CredentialCache } from "./s3/credential-cache.js";
-import type { Variables } from "./s3/s3-account.js";
-import { type S3Access, S3Client } from "./s3/s3-client.js";
-import { S3Target, type ServerEncryption } from "./s3/s3-target.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { type BackupLocation, parseLocation } from "./backup-location.ts";
+import type { ResolvedBackupSettings } from "./backup-settings.ts";
+import type { BackupTarget } from "./backup-target.ts";
+import { type DataDisk, DirectoryTarget } from "./directory-target.ts";
+import { CredentialCache } from "./s3/credential-cache.ts";
+import type { Variables } from "./s3/s3-account.ts";
+import { type S3Access, S3Client } from "./s3/s3-client.ts";
+import { S3Target, type ServerEncryption } from "./s3/s3-target.ts";
 
 /**
  * Returns a target without contacting it. `signal` ends its requests, `onRetry` is called before

@@ -1,32 +1,29 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { sealedBackup } from "@d-engine/client/internal";
-import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
-import {
-  type Entry,
-  LOG_ORIGIN,
-  type LogIndex,
-  type MembershipConfiguration,
-  nodeId,
-  type Term,
-} from "@d-engine/core";
-import type { StoreOrigin } from "@d-engine/core/internal";
-import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
-import { nodeClock } from "@d-engine/storage";
-import { readCatalog } from "../catalog/stored-line.js";
-import { BackupKey } from "../format/backup-key.js";
-import { loadStore } from "../format/load-backup.js";
-import { snapshotPieces } from "../format/snapshot-pieces.js";
-import { type CheckedLatest, checkLatest } from "../restore/check-latest.js";
-import { type LatestOptions, loadLatest } from "../restore/load-latest.js";
-import { restoreBackup } from "../restore/restore-backup.js";
-import { restoredRevision } from "../restore/restored-revision.js";
-import { BACKUP_DEFAULTS, type ResolvedBackupSettings } from "../targets/backup-settings.js";
-import type { BackedUpNode } from "../upload/backed-up-node.js";
-import { BackupScheduler } from "../upload/backup-scheduler.js";
-import { hasWrites } from "../upload/has-writes.js";
-import type { Standing } from "../upload/standing.js";
-import type { AppliedState } from "../upload/write-times.js";
-import { MemoryTarget } from "./memory-target.js";
+import { LOG_ORIGIN, type LogIndex, nodeId, type Term } from "../../../base/ids.ts";
+import { sealedBackup } from "../../../client/remote/admin/backup.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { StoreOrigin } from "../../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { KvBackupTransform } from "../../../store/kv/snapshot/restore-backup.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { readCatalog } from "../catalog/stored-line.ts";
+import { BackupKey } from "../format/backup-key.ts";
+import { loadStore } from "../format/load-backup.ts";
+import { snapshotPieces } from "../format/snapshot-pieces.ts";
+import { type CheckedLatest, checkLatest } from "../restore/check-latest.ts";
+import { type LatestOptions, loadLatest } from "../restore/load-latest.ts";
+import { restoreBackup } from "../restore/restore-backup.ts";
+import { restoredRevision } from "../restore/restored-revision.ts";
+import { BACKUP_DEFAULTS, type ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import type { BackedUpNode } from "../upload/backed-up-node.ts";
+import { BackupScheduler } from "../upload/backup-scheduler.ts";
+import { hasWrites } from "../upload/has-writes.ts";
+import type { Standing } from "../upload/standing.ts";
+import type { AppliedState } from "../upload/write-times.ts";
+import { MemoryTarget } from "./memory-target.ts";
 
 const configuration: MembershipConfiguration = {
   logId: LOG_ORIGIN,

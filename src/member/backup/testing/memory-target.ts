@@ -1,6 +1,7 @@
-import { abortable, EngineError } from "@d-engine/core";
-import { parseName, type Stored } from "../format/backup-name.js";
-import type { BackupTarget } from "../targets/backup-target.js";
+import { EngineError } from "../../../base/errors.ts";
+import { abortable } from "../../../base/timing/sleep.ts";
+import { parseName, type Stored } from "../format/backup-name.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
 
 /** `lose` stores an object and then fails, like a request whose response is lost. */
 export type TargetFault = "list" | "read" | "write" | "remove" | "damage" | "hang" | "lose";

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it, onTestFinished } from "vitest";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
-import { backUpAtExit } from "./back-up-at-exit.js";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
+import { backUpAtExit } from "./back-up-at-exit.ts";
 
 it("tries once for each change of each store, until its watch ends", async () => {
   const others = process.listeners("beforeExit");

@@ -1,4 +1,4 @@
-import type { BackupScheduler } from "./backup-scheduler.js";
+import type { BackupScheduler } from "./backup-scheduler.ts";
 
 interface Watched {
   readonly waitMs: number;

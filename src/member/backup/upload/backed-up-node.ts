@@ -1,8 +1,8 @@
-import type { Entry } from "@d-engine/core";
-import type { StoreOrigin } from "@d-engine/core/internal";
-import type { StoreLocation } from "../catalog/store-location.js";
-import type { Progress } from "../format/backup-name.js";
-import type { AppliedState } from "./write-times.js";
+import type { Entry } from "../../../raft/entry.ts";
+import type { StoreOrigin } from "../../../raft/ports/storage-engine.ts";
+import type { StoreLocation } from "../catalog/store-location.ts";
+import type { Progress } from "../format/backup-name.ts";
+import type { AppliedState } from "./write-times.ts";
 
 /** The node whose store is backed up. */
 export interface BackedUpNode {

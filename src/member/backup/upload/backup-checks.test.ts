@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
 
 const hour = 3_600_000;
 

@@ -1,12 +1,14 @@
-import { type Clock, isEngineError, type Logger } from "@d-engine/core";
-import { verifySource } from "../format/backup-file.js";
-import type { BackupKey } from "../format/backup-key.js";
-import type { StoredBackup, StoredPiece } from "../format/backup-name.js";
-import { groupsOf } from "../format/piece-format.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import { backupSource, readPiece } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { ContinuousBackup } from "./continuous-backup.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { verifySource } from "../format/backup-file.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import type { StoredBackup, StoredPiece } from "../format/backup-name.ts";
+import { groupsOf } from "../format/piece-format.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import { backupSource, readPiece } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { ContinuousBackup } from "./continuous-backup.ts";
 
 export interface BackupChecksSetup {
   readonly key: BackupKey;

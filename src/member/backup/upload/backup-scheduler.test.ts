@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { named } from "../format/backup-name.js";
-import { BackedUpStore } from "../testing/backed-up-store.js";
+import { named } from "../format/backup-name.ts";
+import { BackedUpStore } from "../testing/backed-up-store.ts";
 
 const hour = 3_600_000;
 

@@ -1,14 +1,17 @@
-import type { BackupReport } from "@d-engine/client";
-import { type Clock, EngineError, type Logger, sleep } from "@d-engine/core";
-import type { Catalog } from "../catalog/stored-line.js";
-import { BackupKey } from "../format/backup-key.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import { BackupTenure, type BackupTenureSetup } from "./backup-tenure.js";
-import { FollowerCheck } from "./follower-check.js";
-import { type Standing, standingOf } from "./standing.js";
-import { type AppliedState, WriteTimes } from "./write-times.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { BackupReport } from "../../../client/api/admin/cluster-admin.ts";
+import type { Catalog } from "../catalog/stored-line.ts";
+import { BackupKey } from "../format/backup-key.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.ts";
+import { BackupTenure, type BackupTenureSetup } from "./backup-tenure.ts";
+import { FollowerCheck } from "./follower-check.ts";
+import { type Standing, standingOf } from "./standing.ts";
+import { type AppliedState, WriteTimes } from "./write-times.ts";
 
 export interface BackupSchedulerSetup {
   readonly node: BackedUpNode;

@@ -1,24 +1,26 @@
-import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
-import { StoredLine } from "../catalog/stored-line.js";
-import type { BackupKey } from "../format/backup-key.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { StoredLine } from "../catalog/stored-line.ts";
+import type { BackupKey } from "../format/backup-key.ts";
 import {
   compareProgress,
   named,
   parseName,
   type Stored,
   type StoredBackup,
-} from "../format/backup-name.js";
-import { compressed } from "../format/compression.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import { writeObject } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import type { BackupChecks } from "./backup-checks.js";
-import type { ChainEnd, ContinuousBackup } from "./continuous-backup.js";
-import type { Listing, Listings } from "./listings.js";
-import type { OwnLine } from "./own-line.js";
-import { expiredObjects } from "./retention.js";
-import { findStartMistake } from "./start-mistakes.js";
+} from "../format/backup-name.ts";
+import { compressed } from "../format/compression.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import { writeObject } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.ts";
+import type { BackupChecks } from "./backup-checks.ts";
+import type { ChainEnd, ContinuousBackup } from "./continuous-backup.ts";
+import type { Listing, Listings } from "./listings.ts";
+import type { OwnLine } from "./own-line.ts";
+import { expiredObjects } from "./retention.ts";
+import { findStartMistake } from "./start-mistakes.ts";
 
 export interface BackupSeriesSetup {
   /** Called when a listing has shown that pieces can be uploaded, before any full backup. */

@@ -1,17 +1,20 @@
-import type { BackupReport } from "@d-engine/client";
-import { Backoff, type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
-import type { BackupKey } from "../format/backup-key.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import { BackupChecks } from "./backup-checks.js";
-import { BackupSeries, UnverifiedError } from "./backup-series.js";
-import { ContinuousBackup } from "./continuous-backup.js";
-import { Listings } from "./listings.js";
-import { OwnLine } from "./own-line.js";
-import { PieceUploads, UPLOAD_RETRY_POLICY } from "./piece-uploads.js";
-import { SingleFlight } from "./single-flight.js";
-import type { WriteTimes } from "./write-times.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import type { BackupReport } from "../../../client/api/admin/cluster-admin.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.ts";
+import { BackupChecks } from "./backup-checks.ts";
+import { BackupSeries, UnverifiedError } from "./backup-series.ts";
+import { ContinuousBackup } from "./continuous-backup.ts";
+import { Listings } from "./listings.ts";
+import { OwnLine } from "./own-line.ts";
+import { PieceUploads, UPLOAD_RETRY_POLICY } from "./piece-uploads.ts";
+import { SingleFlight } from "./single-flight.ts";
+import type { WriteTimes } from "./write-times.ts";
 
 export interface BackupTenureSetup {
   readonly node: BackedUpNode;

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { restorableSpans } from "../catalog/restorable-spans.js";
-import { readCatalog } from "../catalog/stored-line.js";
-import { BackedUpStore } from "../testing/backed-up-store.js";
+import { EngineError } from "../../../base/errors.ts";
+import { restorableSpans } from "../catalog/restorable-spans.ts";
+import { readCatalog } from "../catalog/stored-line.ts";
+import { BackedUpStore } from "../testing/backed-up-store.ts";
 
 const hour = 3_600_000;
 const backupKey = "a secret of enough length";

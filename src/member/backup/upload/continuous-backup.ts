@@ -1,7 +1,9 @@
 import { randomBytes } from "node:crypto";
-import { type Clock, EngineError, isEngineError, type Logger } from "@d-engine/core";
-import type { StoredLine } from "../catalog/stored-line.js";
-import type { BackupKey } from "../format/backup-key.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { StoredLine } from "../catalog/stored-line.ts";
+import type { BackupKey } from "../format/backup-key.ts";
 import {
   compareProgress,
   type LogPosition,
@@ -9,12 +11,12 @@ import {
   type Stored,
   type StoredBackup,
   type StoredPiece,
-} from "../format/backup-name.js";
-import { readPiece, writePiece } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import { cutPiece, PIECE_BYTES_MAX, positionAt, startAt } from "./cut-piece.js";
-import type { AppliedState, WriteMark, WriteTimes } from "./write-times.js";
+} from "../format/backup-name.ts";
+import { readPiece, writePiece } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.ts";
+import { cutPiece, PIECE_BYTES_MAX, positionAt, startAt } from "./cut-piece.ts";
+import type { AppliedState, WriteMark, WriteTimes } from "./write-times.ts";
 
 export interface ContinuousBackupSetup {
   readonly node: BackedUpNode;

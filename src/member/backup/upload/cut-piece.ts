@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
-import type { Entry } from "@d-engine/core";
-import { isSystemCommand } from "@d-engine/node";
-import type { LogPosition } from "../format/backup-name.js";
-import { PieceWriter } from "../format/piece-format.js";
-import type { BackedUpNode } from "./backed-up-node.js";
-import type { WriteMark } from "./write-times.js";
+import type { Entry } from "../../../raft/entry.ts";
+import { isSystemCommand } from "../../node/driver/membership/system-command.ts";
+import type { LogPosition } from "../format/backup-name.ts";
+import { PieceWriter } from "../format/piece-format.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
+import type { WriteMark } from "./write-times.ts";
 
 /** A piece ends with the first entry that makes it this large. It then fits one S3 request. */
 export const PIECE_BYTES_MAX = 4 * 2 ** 20;

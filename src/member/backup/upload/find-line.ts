@@ -1,12 +1,12 @@
 import { randomInt } from "node:crypto";
-import type { StoreOrigin } from "@d-engine/core/internal";
-import { exactSelectorOf, pointText } from "../catalog/choose-backup.js";
-import { linkTo } from "../catalog/line-records.js";
-import { type Catalog, StoredLine } from "../catalog/stored-line.js";
-import { isDescent, Succession } from "../catalog/succession.js";
-import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.js";
-import type { BackedUpNode } from "./backed-up-node.js";
-import { positionAt, UNKNOWN_TAG } from "./cut-piece.js";
+import type { StoreOrigin } from "../../../raft/ports/storage-engine.ts";
+import { exactSelectorOf, pointText } from "../catalog/choose-backup.ts";
+import { linkTo } from "../catalog/line-records.ts";
+import { type Catalog, StoredLine } from "../catalog/stored-line.ts";
+import { isDescent, Succession } from "../catalog/succession.ts";
+import { compareProgress, type Link, NO_PROGRESS, type Progress } from "../format/backup-name.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
+import { positionAt, UNKNOWN_TAG } from "./cut-piece.ts";
 
 /** The line under which a store uploads. */
 export interface FoundLine {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { BackedUpStore } from "../testing/backed-up-store.js";
+import { BackedUpStore } from "../testing/backed-up-store.ts";
 
 /** Returns a member that has led, and now follows a leader that backs up elsewhere. */
 async function formerLeader(): Promise<BackedUpStore> {

@@ -1,8 +1,9 @@
-import type { Clock, Logger } from "@d-engine/core";
-import { readCatalog } from "../catalog/stored-line.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode } from "./backed-up-node.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { readCatalog } from "../catalog/stored-line.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
 
 export interface FollowerCheckSetup {
   readonly node: Pick<BackedUpNode, "clusterId" | "hasWrites">;

@@ -1,7 +1,7 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
-import { hasWrites } from "./has-writes.js";
+import { EngineError } from "../../../base/errors.ts";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
+import { hasWrites } from "./has-writes.ts";
 
 describe("a write whose history is compacted before its upload", () => {
   it("still makes a fork, which a restore does not decide by itself", async () => {

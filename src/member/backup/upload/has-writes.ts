@@ -1,5 +1,7 @@
-import { isEngineError } from "@d-engine/core";
-import { type KvEvent, type KvStateMachine, visibleLease } from "@d-engine/kv";
+import { isEngineError } from "../../../base/errors.ts";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { visibleLease } from "../../../store/kv/leases/lease.ts";
 
 /** Reading this many events blocks the event loop for a few milliseconds. */
 const eventsMax = 2_048;

@@ -1,11 +1,11 @@
-import type { Clock } from "@d-engine/core";
-import { type Catalog, catalogOf, type StoredLine } from "../catalog/stored-line.js";
-import { compareProgress, type Progress, parseName } from "../format/backup-name.js";
-import type { BackupTarget, TargetEntry } from "../targets/backup-target.js";
-import type { BackedUpNode } from "./backed-up-node.js";
-import type { ContinuousBackup } from "./continuous-backup.js";
-import type { OwnLine } from "./own-line.js";
-import { LISTING_MS_MAX } from "./retention.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { type Catalog, catalogOf, type StoredLine } from "../catalog/stored-line.ts";
+import { compareProgress, type Progress, parseName } from "../format/backup-name.ts";
+import type { BackupTarget, TargetEntry } from "../targets/backup-target.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
+import type { ContinuousBackup } from "./continuous-backup.ts";
+import type { OwnLine } from "./own-line.ts";
+import { LISTING_MS_MAX } from "./retention.ts";
 
 export interface ListingsSetup {
   readonly node: BackedUpNode;

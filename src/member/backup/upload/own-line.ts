@@ -1,23 +1,26 @@
-import type { BackupReport } from "@d-engine/client";
-import { type Clock, EngineError, invariant, type Logger } from "@d-engine/core";
-import { choiceText, endOf, forkText, selectorOf } from "../catalog/choose-backup.js";
-import { linkTo, writeRecord } from "../catalog/line-records.js";
-import { writeHome } from "../catalog/store-location.js";
-import { type Catalog, StoredLine } from "../catalog/stored-line.js";
-import { Succession } from "../catalog/succession.js";
-import type { BackupKey } from "../format/backup-key.js";
+import { EngineError } from "../../../base/errors.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { BackupReport } from "../../../client/api/admin/cluster-admin.ts";
+import { choiceText, endOf, forkText, selectorOf } from "../catalog/choose-backup.ts";
+import { linkTo, writeRecord } from "../catalog/line-records.ts";
+import { writeHome } from "../catalog/store-location.ts";
+import { type Catalog, StoredLine } from "../catalog/stored-line.ts";
+import { Succession } from "../catalog/succession.ts";
+import type { BackupKey } from "../format/backup-key.ts";
 import {
   type Ending,
   named,
   type Progress,
   type Stored,
   type StoredBackup,
-} from "../format/backup-name.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode } from "./backed-up-node.js";
-import { type FoundLine, findLine, newBranch } from "./find-line.js";
-import { ALIVE_MS, policyOf } from "./retention.js";
+} from "../format/backup-name.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
+import { type FoundLine, findLine, newBranch } from "./find-line.ts";
+import { ALIVE_MS, policyOf } from "./retention.ts";
 
 export interface OwnLineSetup {
   readonly node: BackedUpNode;

@@ -1,9 +1,11 @@
-import { Backoff, type Clock, type Logger } from "@d-engine/core";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode, BackupCounters } from "./backed-up-node.js";
-import type { ContinuousBackup } from "./continuous-backup.js";
-import { PIECE_BYTES_MAX } from "./cut-piece.js";
-import { SingleFlight } from "./single-flight.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode, BackupCounters } from "./backed-up-node.ts";
+import type { ContinuousBackup } from "./continuous-backup.ts";
+import { PIECE_BYTES_MAX } from "./cut-piece.ts";
+import { SingleFlight } from "./single-flight.ts";
 
 export interface PieceUploadsSetup {
   readonly node: Pick<BackedUpNode, "logBytesAfter">;

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
-import { named } from "../format/backup-name.js";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
+import { named } from "../format/backup-name.ts";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
 
 const hour = 3_600_000;
 

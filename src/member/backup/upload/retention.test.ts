@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { recordChoice } from "../catalog/line-records.js";
-import { BackedUpStore, wrote } from "../testing/backed-up-store.js";
+import { recordChoice } from "../catalog/line-records.ts";
+import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
 
 const hour = 3_600_000;
 const day = 24 * hour;

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
-import type { Catalog, StoredLine } from "../catalog/stored-line.js";
-import { isDescent, Succession } from "../catalog/succession.js";
-import { type Stored, type StoredBackup, stemOf } from "../format/backup-name.js";
-import type { ResolvedBackupSettings } from "../targets/backup-settings.js";
+import type { Catalog, StoredLine } from "../catalog/stored-line.ts";
+import { isDescent, Succession } from "../catalog/succession.ts";
+import { type Stored, type StoredBackup, stemOf } from "../format/backup-name.ts";
+import type { ResolvedBackupSettings } from "../targets/backup-settings.ts";
 
 const dayMs = 86_400_000;
 /** Every running store lists its target this often, and so notices a store that takes its place. */

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { SingleFlight } from "./single-flight.js";
+import { SingleFlight } from "./single-flight.ts";
 
 it("gives the callers during a run one later run, each time", async () => {
   const ends: (() => void)[] = [];

@@ -1,17 +1,17 @@
-import { type Catalog, StoredLine } from "../catalog/stored-line.js";
-import { Succession } from "../catalog/succession.js";
-import type { BackupKey } from "../format/backup-key.js";
+import { type Catalog, StoredLine } from "../catalog/stored-line.ts";
+import { Succession } from "../catalog/succession.ts";
+import type { BackupKey } from "../format/backup-key.ts";
 import {
   compareProgress,
   NO_PROGRESS,
   type Progress,
   type StoredPiece,
-} from "../format/backup-name.js";
-import { groupsOf } from "../format/piece-format.js";
-import { readPiece } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode } from "./backed-up-node.js";
-import { findLine } from "./find-line.js";
+} from "../format/backup-name.ts";
+import { groupsOf } from "../format/piece-format.ts";
+import { readPiece } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
+import { findLine } from "./find-line.ts";
 
 /**
  * How a directory compares with the backups (rule: restore-if-behind).

@@ -1,11 +1,11 @@
-import { isEngineError } from "@d-engine/core";
-import { pointText } from "../catalog/choose-backup.js";
-import type { Catalog, StoredLine } from "../catalog/stored-line.js";
-import { Succession } from "../catalog/succession.js";
-import type { BackupKey } from "../format/backup-key.js";
-import { readPiece } from "../targets/backup-source.js";
-import type { BackupTarget } from "../targets/backup-target.js";
-import type { BackedUpNode } from "./backed-up-node.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { pointText } from "../catalog/choose-backup.ts";
+import type { Catalog, StoredLine } from "../catalog/stored-line.ts";
+import { Succession } from "../catalog/succession.ts";
+import type { BackupKey } from "../format/backup-key.ts";
+import { readPiece } from "../targets/backup-source.ts";
+import type { BackupTarget } from "../targets/backup-target.ts";
+import type { BackedUpNode } from "./backed-up-node.ts";
 
 /**
  * Returns a warning if a store's first listing suggests that the store was started with a mistake

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { WriteTimes } from "./write-times.js";
+import { WriteTimes } from "./write-times.ts";
 
 it("keeps a bounded number of marks, whose times become later but never earlier", () => {
   let nowMs = 0;

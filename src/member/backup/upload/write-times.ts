@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import { compareProgress, type Progress } from "../format/backup-name.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { compareProgress, type Progress } from "../format/backup-name.ts";
 
 /** The state of the store after a log entry. */
 export interface AppliedState extends Progress {

@@ -1,13 +1,13 @@
+import { expect, it } from "vitest";
+import { Cancellation } from "../../../base/timing/cancellation.ts";
 import {
   decodeChannelRequest,
   decodeChannelResponse,
   encodeChannelRequest,
   encodeChannelResponse,
-} from "@d-engine/codec/internal";
-import { Cancellation } from "@d-engine/core";
-import { expect, it } from "vitest";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { ChannelHub } from "./channel-hub.js";
+} from "../../../wire/codec/channel.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { ChannelHub } from "./channel-hub.ts";
 
 function start(limits = {}) {
   const clock = new VirtualClock();

@@ -1,18 +1,21 @@
-import { NameIndex } from "@d-engine/client/internal";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { NameIndex } from "../../../client/api/channels/name-index.ts";
+import type { Access } from "../../../store/kv/auth/access.ts";
+import { type KeyRange, prefixRange } from "../../../store/kv/prefix-range.ts";
 import {
   type ChannelRequest,
   encodeLinkEvent,
   type HubResponse,
   type LinkEvent,
-} from "@d-engine/codec/internal";
-import { type CancelSignal, type Clock, EngineError, isEngineError } from "@d-engine/core";
-import { type Access, type KeyRange, prefixRange } from "@d-engine/kv";
+} from "../../../wire/codec/channel.ts";
 import {
   ChannelLink,
   type ChannelLinkSetup,
   type LinkSubscription,
   type SharedEvent,
-} from "./channel-link.js";
+} from "./channel-link.ts";
 
 export interface ChannelLimits {
   /** Further links are refused with `RATE_LIMITED`. */

@@ -1,8 +1,9 @@
-import { Alarm } from "@d-engine/client/internal";
-import type { ChannelSubscription, HubResponse } from "@d-engine/codec/internal";
-import type { CancelSignal, Clock } from "@d-engine/core";
-import type { Access } from "@d-engine/kv";
-import { Fifo } from "../driver/fifo.js";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { Alarm } from "../../../client/connections/operations/alarm.ts";
+import type { Access } from "../../../store/kv/auth/access.ts";
+import type { ChannelSubscription, HubResponse } from "../../../wire/codec/channel.ts";
+import { Fifo } from "../driver/fifo.ts";
 
 /** An encoded event. All links that have not acknowledged it share the bytes. */
 export interface SharedEvent {

@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { put } from "../driver/testing/commands.js";
-import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.js";
-import { BackpressureQueue, type BackpressureQueueSetup } from "../kv-node/backpressure-queue.js";
-import { ProcessRef } from "../kv-node/process-ref.js";
-import { EmbeddedClient } from "./embedded-client.js";
+import { EngineError } from "../../../base/errors.ts";
+import { put } from "../driver/testing/commands.ts";
+import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.ts";
+import { BackpressureQueue, type BackpressureQueueSetup } from "../kv-node/backpressure-queue.ts";
+import { ProcessRef } from "../kv-node/process-ref.ts";
+import { EmbeddedClient } from "./embedded-client.ts";
 
 let running: RunningKvNode;
 let client: EmbeddedClient;

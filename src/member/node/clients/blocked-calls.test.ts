@@ -1,10 +1,10 @@
-import { dequeue } from "@d-engine/client/internal";
 import { describe, expect, it, vi } from "vitest";
-import { RESTARTS_MAX } from "../driver/block-watch.js";
-import { grant, putBound } from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
-import { type KvNodeParts, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
-import { EmbeddedClient } from "./embedded-client.js";
+import { dequeue } from "../../../client/api/kv/enqueue.ts";
+import { RESTARTS_MAX } from "../driver/block-watch.ts";
+import { grant, putBound } from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.ts";
+import { type KvNodeParts, startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
+import { EmbeddedClient } from "./embedded-client.ts";
 
 const blockMs = 32_000;
 

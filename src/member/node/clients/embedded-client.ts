@@ -1,7 +1,7 @@
-import type { Bytes } from "@d-engine/client";
-import { PrimaryClient } from "@d-engine/client/internal";
-import type { KvNode } from "../kv-node/kv-node.js";
-import { NodeBackend } from "./node-backend.js";
+import type { Bytes } from "../../../client/api/client-types.ts";
+import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
+import type { KvNode } from "../kv-node/kv-node.ts";
+import { NodeBackend } from "./node-backend.ts";
 
 /**
  * A client of a node in the same thread that never forwards. On a non-leader, writes and lease

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { follow, resolved } from "../driver/testing/outcome.js";
-import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.js";
-import { EmbeddedClient } from "./embedded-client.js";
+import { EngineError } from "../../../base/errors.ts";
+import { follow, resolved } from "../driver/testing/outcome.ts";
+import { type RunningKvNode, startLeader } from "../driver/testing/start-kv-node.ts";
+import { EmbeddedClient } from "./embedded-client.ts";
 
 let running: RunningKvNode;
 let client: EmbeddedClient;

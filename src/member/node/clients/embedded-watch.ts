@@ -1,16 +1,23 @@
-import type { KeyRecord, Watch, WatchBatch, WatchEvent, WatchOptions } from "@d-engine/client";
+import { isEngineError } from "../../../base/errors.ts";
+import { countWork } from "../../../base/work.ts";
+import { SingleReader, type StreamOwner } from "../../../client/api/single-reader.ts";
+import { tracedFailure } from "../../../client/api/traced.ts";
 import {
-  leftOut,
+  type KeyRecord,
   neverBegan,
-  SingleReader,
-  type StreamOwner,
-  tracedFailure,
-} from "@d-engine/client/internal";
-import { type KeySpan, stringToKey } from "@d-engine/codec";
-import { countWork, isEngineError } from "@d-engine/core";
-import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
-import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
-import type { LongTasks } from "./long-tasks.js";
+  type Watch,
+  type WatchBatch,
+  type WatchEvent,
+  type WatchOptions,
+} from "../../../client/api/watch-types.ts";
+import { leftOut } from "../../../client/protocol/watch-messages.ts";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import { visibleLease } from "../../../store/kv/leases/lease.ts";
+import { type KvRecord, recordValue } from "../../../store/kv/records/record.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import type { KeySpan } from "../../../wire/codec/kv-command.ts";
+import type { LocalWatch, WatchSpec } from "../watch/local-watch.ts";
+import type { LongTasks } from "./long-tasks.ts";
 
 /** The node that a watch reads from. */
 export interface WatchedNode {

@@ -1,13 +1,13 @@
-import type { ReadOptions } from "@d-engine/client";
-import type { EncodingClient } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { MemberAddresses } from "../driver/membership/member-addresses.js";
-import { follow } from "../driver/testing/outcome.js";
-import { type Cluster, type RunningKvNode, startCluster } from "../driver/testing/start-kv-node.js";
-import { EmbeddedClient } from "./embedded-client.js";
-import { ForwardingClient } from "./forwarding-client.js";
-import { mayBeForwarded } from "./leader-link.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { EncodingClient } from "../../../client/api/kv/encoding-client.ts";
+import type { ReadOptions } from "../../../client/index.ts";
+import { MemberAddresses } from "../driver/membership/member-addresses.ts";
+import { follow } from "../driver/testing/outcome.ts";
+import { type Cluster, type RunningKvNode, startCluster } from "../driver/testing/start-kv-node.ts";
+import { EmbeddedClient } from "./embedded-client.ts";
+import { ForwardingClient } from "./forwarding-client.ts";
+import { mayBeForwarded } from "./leader-link.ts";
 
 interface Forwarding {
   readonly client: ForwardingClient;

@@ -1,10 +1,11 @@
-import type { Bytes } from "@d-engine/client";
-import { type EncodingClient, PrimaryClient } from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
-import type { KvNode } from "../kv-node/kv-node.js";
-import type { EmbeddedClient } from "./embedded-client.js";
-import { LeaderLink } from "./leader-link.js";
-import { NodeBackend } from "./node-backend.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Bytes } from "../../../client/api/client-types.ts";
+import type { EncodingClient } from "../../../client/api/kv/encoding-client.ts";
+import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
+import type { KvNode } from "../kv-node/kv-node.ts";
+import type { EmbeddedClient } from "./embedded-client.ts";
+import { LeaderLink } from "./leader-link.ts";
+import { NodeBackend } from "./node-backend.ts";
 
 export interface ForwardingClientSetup {
   readonly node: KvNode;

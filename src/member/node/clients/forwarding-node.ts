@@ -1,11 +1,17 @@
-import type { EngineClient, KeyValue, ReadOptions } from "@d-engine/client";
-import type { EncodingClient, WriteOptions } from "@d-engine/client/internal";
-import { decodeKvQuery, type KvQuery, type KvQueryResult } from "@d-engine/codec";
-import { isChannelQuery } from "@d-engine/codec/internal";
-import type { CancelSignal, Clock, LeaderHint, NodeIdentity } from "@d-engine/core";
-import type { Health } from "../driver/condition/health.js";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import type { KvNode } from "../kv-node/kv-node.js";
+import type { LeaderHint } from "../../../base/errors.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { KeyValue, ReadOptions } from "../../../client/api/client-types.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { EncodingClient } from "../../../client/api/kv/encoding-client.ts";
+import type { WriteOptions } from "../../../client/api/kv/kv-port.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { isChannelQuery } from "../../../wire/codec/channel-query.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { decodeKvQuery } from "../../../wire/codec/kv-query-decoder.ts";
+import type { Health } from "../driver/condition/health.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import type { KvNode } from "../kv-node/kv-node.ts";
 import type {
   LocalMembership,
   LocalNode,
@@ -16,13 +22,13 @@ import type {
   WatchRequestOptions,
   WriteOutcome,
   WriteRequestOptions,
-} from "../kv-node/local-node.js";
-import type { NodeAuth } from "../kv-node/node-auth.js";
-import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
-import { LeaderLink } from "./leader-link.js";
-import { lagOf, leaderRevision } from "./member-lag.js";
-import { OrderedRoute } from "./ordered-route.js";
-import { RelayedWatch } from "./relayed-watch.js";
+} from "../kv-node/local-node.ts";
+import type { NodeAuth } from "../kv-node/node-auth.ts";
+import type { LocalWatch, WatchSpec } from "../watch/local-watch.ts";
+import { LeaderLink } from "./leader-link.ts";
+import { lagOf, leaderRevision } from "./member-lag.ts";
+import { OrderedRoute } from "./ordered-route.ts";
+import { RelayedWatch } from "./relayed-watch.ts";
 
 /**
  * A `LocalNode` that forwards leader-only calls to the leader. It serves callers that cannot reach

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { LeaderLink, peerAddresses } from "./leader-link.js";
+import { LeaderLink, peerAddresses } from "./leader-link.ts";
 
 const [other, self] = [1, 2].map((id) => ({ id, address: `node${id}:9081` }));
 

@@ -1,5 +1,6 @@
-import { type Clock, EngineError, isEngineError } from "@d-engine/core";
-import type { LocalNode } from "../kv-node/local-node.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
 
 export interface LeaderLinkSetup<Peers> {
   readonly node: Pick<LocalNode, "status">;

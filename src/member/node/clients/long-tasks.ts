@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import { Fifo } from "../driver/fifo.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { Fifo } from "../driver/fifo.ts";
 
 /** Runs one slice of a task. Returns true when the task is done. */
 export type LongTask = () => boolean;

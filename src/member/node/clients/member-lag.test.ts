@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, it, vi } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { follow, StoreBed } from "../../../coordination/test/bed/index.js";
-import { MemberLag } from "./member-lag.js";
-import { RelayedWatch } from "./relayed-watch.js";
+import { follow, StoreBed } from "../../../../test/coordination/bed/index.ts";
+import { repeats } from "../../../../tools/checks/thorough.ts";
+import { MemberLag } from "./member-lag.ts";
+import { RelayedWatch } from "./relayed-watch.ts";
 
 const never = () => new Promise<never>(() => undefined);
 

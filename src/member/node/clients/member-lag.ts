@@ -1,6 +1,7 @@
-import type { EngineClient } from "@d-engine/client";
-import { type Clock, isEngineError, type Timer } from "@d-engine/core";
-import type { KvNode } from "../kv-node/kv-node.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { KvNode } from "../kv-node/kv-node.ts";
 
 export interface MemberLagSetup {
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;

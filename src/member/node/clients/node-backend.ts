@@ -1,45 +1,42 @@
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { briefCopy, keyArgument } from "../../../client/api/argument-bytes.ts";
+import { Changes } from "../../../client/api/changes.ts";
 import type {
   Bytes,
   CallOptions,
   Consistency,
-  KeySelection,
   MemberInfo,
   ReadOptions,
   ScanResult,
-  Watch,
   WatchMembershipOptions,
-  WatchOptions,
-} from "@d-engine/client";
-import {
-  type Backend,
-  briefCopy,
-  Changes,
-  type EncodingClient,
-  type KvWriteOutcome,
-  keyArgument,
-  type MembershipStream,
-  type StreamOwner,
-  spanOf,
-  traced,
-  type Values,
-  type WriteOptions,
-} from "@d-engine/client/internal";
-import { type KvQuery, type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
-import { isChannelQuery } from "@d-engine/codec/internal";
-import type { Clock, NodeId } from "@d-engine/core";
-import { type KvStateMachine, lowestByte, type WriteOutcome } from "@d-engine/kv";
-import { BackpressureQueue } from "../kv-node/backpressure-queue.js";
-import type { Ranges } from "../kv-node/expiry-gate.js";
-import type { KvNode } from "../kv-node/kv-node.js";
-import { membershipSource } from "../kv-node/membership-source.js";
-import { ProcessRef } from "../kv-node/process-ref.js";
-import { queueOf, WriteLane } from "../kv-node/write-lane.js";
-import { REMOTE_WAIT_MS } from "../streams/limits.js";
-import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.js";
-import type { Forwarded, LeaderLink } from "./leader-link.js";
-import { LongTasks } from "./long-tasks.js";
-import { lagOf, leaderRevision, type MemberLag } from "./member-lag.js";
-import { OrderedRoute } from "./ordered-route.js";
+} from "../../../client/api/client-types.ts";
+import { type KeySelection, spanOf } from "../../../client/api/key-selection.ts";
+import type { Backend, MembershipStream, Values } from "../../../client/api/kv/backend.ts";
+import type { EncodingClient } from "../../../client/api/kv/encoding-client.ts";
+import type { KvWriteOutcome, WriteOptions } from "../../../client/api/kv/kv-port.ts";
+import type { StreamOwner } from "../../../client/api/single-reader.ts";
+import { traced } from "../../../client/api/traced.ts";
+import type { Watch, WatchOptions } from "../../../client/api/watch-types.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { lowestByte } from "../../../store/kv/prefix-range.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import { isChannelQuery } from "../../../wire/codec/channel-query.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { BackpressureQueue } from "../kv-node/backpressure-queue.ts";
+import type { Ranges } from "../kv-node/expiry-gate.ts";
+import type { KvNode } from "../kv-node/kv-node.ts";
+import { membershipSource } from "../kv-node/membership-source.ts";
+import { ProcessRef } from "../kv-node/process-ref.ts";
+import { queueOf, WriteLane } from "../kv-node/write-lane.ts";
+import { REMOTE_WAIT_MS } from "../streams/limits.ts";
+import { EmbeddedWatch, type WatchedNode } from "./embedded-watch.ts";
+import type { Forwarded, LeaderLink } from "./leader-link.ts";
+import { LongTasks } from "./long-tasks.ts";
+import { lagOf, leaderRevision, type MemberLag } from "./member-lag.ts";
+import { OrderedRoute } from "./ordered-route.ts";
 
 type Value = Uint8Array | undefined;
 

@@ -1,5 +1,6 @@
-import { type AddressPin, isStoreFull, retriesAfter } from "@d-engine/client/internal";
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { AddressPin } from "../../../client/api/kv/kv-port.ts";
+import { isStoreFull, retriesAfter } from "../../../client/api/retry.ts";
 
 interface Role {
   readonly leads: boolean;

@@ -1,9 +1,11 @@
-import type { EngineClient, KeyRecord, Watch, WatchBatch, WatchEvent } from "@d-engine/client";
-import { keyToString } from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { KvEvent, KvRecord } from "@d-engine/kv";
-import type { LocalWatch, WatchMessage, WatchSpec } from "../watch/local-watch.js";
-import type { MemberLag } from "./member-lag.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { EngineClient } from "../../../client/api/engine-client.ts";
+import type { KeyRecord, Watch, WatchBatch, WatchEvent } from "../../../client/api/watch-types.ts";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import type { KvRecord } from "../../../store/kv/records/record.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { LocalWatch, WatchMessage, WatchSpec } from "../watch/local-watch.ts";
+import type { MemberLag } from "./member-lag.ts";
 
 export interface WatchSources {
   readonly lag: Pick<MemberLag, "isBehind" | "leaderRevision" | "subscribe">;

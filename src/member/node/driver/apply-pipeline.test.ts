@@ -1,15 +1,10 @@
-import {
-  type Entry,
-  LOG_ORIGIN,
-  type LogIndex,
-  NOOP,
-  type StateMachine,
-  type Term,
-} from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { ApplyPipeline } from "./apply-pipeline.js";
-import { AppliedConfiguration } from "./membership/applied-configuration.js";
-import { VirtualClock } from "./testing/virtual-clock.js";
+import { LOG_ORIGIN, type LogIndex, type Term } from "../../../base/ids.ts";
+import { type Entry, NOOP } from "../../../raft/entry.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import { ApplyPipeline } from "./apply-pipeline.ts";
+import { AppliedConfiguration } from "./membership/applied-configuration.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
 
 describe("ApplyPipeline", () => {
   it("checks the clock early in a time slice, because applying even a few entries can be slow", async () => {

@@ -1,13 +1,10 @@
-import {
-  APPLY_AGAIN,
-  type Clock,
-  type Entry,
-  InvariantViolation,
-  type LogIndex,
-  type StateMachine,
-} from "@d-engine/core";
-import { Fifo } from "./fifo.js";
-import type { AppliedConfiguration } from "./membership/applied-configuration.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { InvariantViolation } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { APPLY_AGAIN, type StateMachine } from "../../../raft/ports/state-machine.ts";
+import { Fifo } from "./fifo.ts";
+import type { AppliedConfiguration } from "./membership/applied-configuration.ts";
 
 /** Why an apply loop ended. Only after "more" may the slice continue. */
 type StretchEnd = "all" | "more" | "long entry" | "many bytes";

@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import type { DeadlineOptions } from "./request-options.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { DeadlineOptions } from "./request-options.ts";
 
 export interface BlockWatchSetup {
   readonly clock: Clock;

@@ -1,7 +1,8 @@
-import { type Entry, type LogIndex, NOOP, type Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { ClusterTime, type StampSource } from "./cluster-time.js";
-import { VirtualClock } from "./testing/virtual-clock.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { type Entry, NOOP } from "../../../raft/entry.ts";
+import { ClusterTime, type StampSource } from "./cluster-time.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
 
 /** One-byte commands have no timestamp; two-byte commands carry it in the second byte. */
 function sourceAt(lastStampMs: number): StampSource {

@@ -1,4 +1,5 @@
-import type { Clock, Entry } from "@d-engine/core";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Entry } from "../../../raft/entry.ts";
 
 /** Reads timestamps from commands and from the applied state. */
 export interface StampSource {

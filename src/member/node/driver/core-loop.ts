@@ -1,39 +1,37 @@
-import type { Logger } from "@d-engine/core";
-import {
-  type BatchId,
-  type Clock,
-  type Effects,
-  type Entry,
-  type Envelope,
-  type Input,
-  type InputEvent,
-  isEngineError,
-  type LogIndex,
-  type LogReadRequest,
-  type LogStore,
-  type NodeId,
-  type RaftNode,
-  type Reply,
-  type RoleChange,
-  type SnapshotWork,
-  type StateMachine,
-  type Transport,
-} from "@d-engine/core";
-import { ApplyPipeline } from "./apply-pipeline.js";
-import type { ClusterTime } from "./cluster-time.js";
-import { DiskRoom } from "./condition/disk-room.js";
-import { outdatedDirectory } from "./driver-errors.js";
-import { HeldMessages } from "./held-messages.js";
-import type { LeaderSilence } from "./leadership/leader-silence.js";
-import { Mailbox } from "./mailbox.js";
-import type { AppliedConfiguration } from "./membership/applied-configuration.js";
-import type { BootstrapGate } from "./membership/bootstrap-gate.js";
-import type { ReachableMembers } from "./membership/reachable-members.js";
-import type { Latencies } from "./metrics/latencies.js";
-import type { Counters, DriverMetrics } from "./metrics/metrics.js";
-import { type DriverObserver, SLOW_WRITE_MS } from "./observer.js";
-import type { LeaseFeed } from "./reads/lease-feed.js";
-import { entryFailure } from "./recovery/stored-damage.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { BatchId, LogIndex, NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type {
+  Effects,
+  Input,
+  InputEvent,
+  LogReadRequest,
+  Reply,
+  RoleChange,
+  SnapshotWork,
+} from "../../../raft/effects.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { Envelope } from "../../../raft/message.ts";
+import type { LogStore } from "../../../raft/ports/log-store.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import type { Transport } from "../../../raft/ports/transport.ts";
+import type { RaftNode } from "../../../raft/raft-node.ts";
+import { ApplyPipeline } from "./apply-pipeline.ts";
+import type { ClusterTime } from "./cluster-time.ts";
+import { DiskRoom } from "./condition/disk-room.ts";
+import { outdatedDirectory } from "./driver-errors.ts";
+import { HeldMessages } from "./held-messages.ts";
+import type { LeaderSilence } from "./leadership/leader-silence.ts";
+import { Mailbox } from "./mailbox.ts";
+import type { AppliedConfiguration } from "./membership/applied-configuration.ts";
+import type { BootstrapGate } from "./membership/bootstrap-gate.ts";
+import type { ReachableMembers } from "./membership/reachable-members.ts";
+import type { Latencies } from "./metrics/latencies.ts";
+import type { Counters, DriverMetrics } from "./metrics/metrics.ts";
+import { type DriverObserver, SLOW_WRITE_MS } from "./observer.ts";
+import type { LeaseFeed } from "./reads/lease-feed.ts";
+import { entryFailure } from "./recovery/stored-damage.ts";
 
 export interface CoreLoopSetup<Result> {
   readonly node: RaftNode;

@@ -1,8 +1,8 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { put } from "./testing/commands.js";
-import { follow, outcomeOf } from "./testing/outcome.js";
-import { startLeader } from "./testing/start-kv-node.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { put } from "./testing/commands.ts";
+import { follow, outcomeOf } from "./testing/outcome.ts";
+import { startLeader } from "./testing/start-kv-node.ts";
 
 describe("a driver without peers", () => {
   it("needs no tick for a write that ends in time", async () => {

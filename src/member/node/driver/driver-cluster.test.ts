@@ -1,8 +1,8 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "./testing/commands.js";
-import { follow, outcomeOf } from "./testing/outcome.js";
-import { type Cluster, startCluster } from "./testing/start-kv-node.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { put, text, utf8 } from "./testing/commands.ts";
+import { follow, outcomeOf } from "./testing/outcome.ts";
+import { type Cluster, startCluster } from "./testing/start-kv-node.ts";
 
 const key = utf8("k");
 

@@ -3,9 +3,9 @@ import {
   type EngineErrorCode,
   isEngineError,
   type LeaderHint,
-  type NodeId,
-  type Refusal,
-} from "@d-engine/core";
+} from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Refusal } from "../../../raft/effects.ts";
 
 /** Converts a refusal from the core into the error that the caller sees. */
 export function refusalError(

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "./testing/commands.js";
-import { follow, outcomeOf } from "./testing/outcome.js";
-import { startKvNode, startLeader } from "./testing/start-kv-node.js";
+import { EngineError } from "../../../base/errors.ts";
+import { put, text, utf8 } from "./testing/commands.ts";
+import { follow, outcomeOf } from "./testing/outcome.ts";
+import { startKvNode, startLeader } from "./testing/start-kv-node.ts";
 
 describe("Driver after a disk failure", () => {
   it("stops acknowledging writes and reports which outcomes are unknown", async () => {

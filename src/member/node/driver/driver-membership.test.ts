@@ -1,22 +1,13 @@
-import {
-  LOG_ORIGIN,
-  type LogIndex,
-  type Member,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type Message,
-  NOOP,
-  type NodeId,
-  type Payload,
-  RAFT_DEFAULTS,
-  type Term,
-  type Transport,
-  type TransportListener,
-} from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { put, utf8 } from "./testing/commands.js";
-import { follow, outcomeOf } from "./testing/outcome.js";
-import { startCluster, startKvNode, startLeader } from "./testing/start-kv-node.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../base/ids.ts";
+import { type MembershipChange, NOOP, type Payload } from "../../../raft/entry.ts";
+import type { Member, MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { Message } from "../../../raft/message.ts";
+import { RAFT_DEFAULTS } from "../../../raft/options.ts";
+import type { Transport, TransportListener } from "../../../raft/ports/transport.ts";
+import { put, utf8 } from "./testing/commands.ts";
+import { follow, outcomeOf } from "./testing/outcome.ts";
+import { startCluster, startKvNode, startLeader } from "./testing/start-kv-node.ts";
 
 const add = (id: number): MembershipChange => ({
   kind: "addNode",

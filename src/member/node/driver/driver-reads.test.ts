@@ -1,14 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "./testing/commands.js";
-import { ManualStorage } from "./testing/manual-storage.js";
-import { follow, outcomeOf } from "./testing/outcome.js";
+import { put, text, utf8 } from "./testing/commands.ts";
+import { ManualStorage } from "./testing/manual-storage.ts";
+import { follow, outcomeOf } from "./testing/outcome.ts";
 import {
   type RunningKvNode,
   startCluster,
   startKvNode,
   startLeader,
-} from "./testing/start-kv-node.js";
-import { VirtualClock } from "./testing/virtual-clock.js";
+} from "./testing/start-kv-node.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
 
 const key = utf8("k");
 

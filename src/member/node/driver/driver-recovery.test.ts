@@ -1,20 +1,19 @@
+import { describe, expect, it } from "vitest";
+import { EngineError } from "../../../base/errors.ts";
 import {
   type BatchId,
-  EngineError,
-  type Entry,
   LOG_ORIGIN,
   type LogIndex,
-  type MembershipChange,
-  type MembershipConfiguration,
   type NodeId,
   type Term,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { describe, expect, it } from "vitest";
-import { recoverState } from "./recovery/recovery.js";
-import { ManualStorage } from "./testing/manual-storage.js";
-import { startKvNode } from "./testing/start-kv-node.js";
-import { VirtualClock } from "./testing/virtual-clock.js";
+} from "../../../base/ids.ts";
+import type { Entry, MembershipChange } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { recoverState } from "./recovery/recovery.ts";
+import { ManualStorage } from "./testing/manual-storage.ts";
+import { startKvNode } from "./testing/start-kv-node.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
 
 const add = (id: number): MembershipChange => ({
   kind: "addNode",

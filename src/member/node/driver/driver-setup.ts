@@ -1,28 +1,24 @@
-import type { Logger } from "@d-engine/core";
-import {
-  type Clock,
-  type Entry,
-  type LogId,
-  type NodeId,
-  type OpenedStorage,
-  RaftNode,
-  type RaftOptions,
-  type Random,
-  type RecoveryProgress,
-  type StateMachine,
-  type Transport,
-} from "@d-engine/core";
-import type { StampSource } from "./cluster-time.js";
-import type { LogTap } from "./log-tap.js";
-import type { AlarmState } from "./membership/alarm-log.js";
-import type { BootstrapGate } from "./membership/bootstrap-gate.js";
-import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.js";
-import { NO_RESERVED_IDS, promotionOf, type ReservedIds } from "./membership/reserved-ids.js";
-import type { DriverObserver } from "./observer.js";
-import type { ResolvedDriverOptions } from "./options.js";
-import type { LeaseFeed } from "./reads/lease-feed.js";
-import type { Recovered } from "./recovery/recovery.js";
-import type { CommandLimit } from "./writes/command-size.js";
+import type { LogId, NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { RaftOptions } from "../../../raft/options.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import type { OpenedStorage, RecoveryProgress } from "../../../raft/ports/storage-engine.ts";
+import type { Transport } from "../../../raft/ports/transport.ts";
+import { RaftNode } from "../../../raft/raft-node.ts";
+import type { StampSource } from "./cluster-time.ts";
+import type { LogTap } from "./log-tap.ts";
+import type { AlarmState } from "./membership/alarm-log.ts";
+import type { BootstrapGate } from "./membership/bootstrap-gate.ts";
+import type { AnnouncedPlaces, PlaceRecords } from "./membership/member-addresses.ts";
+import { NO_RESERVED_IDS, promotionOf, type ReservedIds } from "./membership/reserved-ids.ts";
+import type { DriverObserver } from "./observer.ts";
+import type { ResolvedDriverOptions } from "./options.ts";
+import type { LeaseFeed } from "./reads/lease-feed.ts";
+import type { Recovered } from "./recovery/recovery.ts";
+import type { CommandLimit } from "./writes/command-size.ts";
 
 /** How the program around a node reports damage. @internal */
 export interface DamageReporter {

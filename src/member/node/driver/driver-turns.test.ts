@@ -1,12 +1,13 @@
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine, type WriteOutcome } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "./testing/commands.js";
-import { kv, watchEvents } from "./testing/kv-commands.js";
-import { ManualStorage } from "./testing/manual-storage.js";
-import { follow, outcomeOf, resolved } from "./testing/outcome.js";
-import { startCluster, startLeader } from "./testing/start-kv-node.js";
-import { VirtualClock } from "./testing/virtual-clock.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import { put, text, utf8 } from "./testing/commands.ts";
+import { kv, watchEvents } from "./testing/kv-commands.ts";
+import { ManualStorage } from "./testing/manual-storage.ts";
+import { follow, outcomeOf, resolved } from "./testing/outcome.ts";
+import { startCluster, startLeader } from "./testing/start-kv-node.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
 
 describe("Driver", () => {
   it.each(["linearizable", "lease", "eventual"] as const)(

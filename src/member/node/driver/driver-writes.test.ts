@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { create, put, text, utf8 } from "./testing/commands.js";
-import { follow, outcomeOf } from "./testing/outcome.js";
-import { startKvNode, startLeader } from "./testing/start-kv-node.js";
+import { create, put, text, utf8 } from "./testing/commands.ts";
+import { follow, outcomeOf } from "./testing/outcome.ts";
+import { startKvNode, startLeader } from "./testing/start-kv-node.ts";
 
 describe("Driver.propose", () => {
   it("acknowledges a write only when its batch is durable", async () => {

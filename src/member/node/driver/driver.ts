@@ -1,50 +1,44 @@
-import {
-  abortable,
-  type Entry,
-  type LeaderHint,
-  type LogIndex,
-  type LogStore,
-  type Member,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeIdentity,
-  type RaftStatus,
-  type SnapshotFile,
-  type SnapshotLabel,
-  type Term,
-} from "@d-engine/core";
-import { Spiller } from "./checkpoints/flush-pages.js";
-import type { ClusterTime } from "./cluster-time.js";
-import type { NodeCondition } from "./condition/node-condition.js";
-import { DriverParts } from "./driver-parts.js";
-import type { DriverSetup } from "./driver-setup.js";
-import type { LeaderSilence } from "./leadership/leader-silence.js";
-import type { LeaderTracker } from "./leadership/leader-tracker.js";
-import { leaderHintOf } from "./leadership/leadership.js";
-import { ReadyLeader } from "./leadership/ready-leader.js";
-import { handOver, successorOf } from "./leadership/successor.js";
-import type { Lifecycle, NodeState } from "./lifecycle.js";
-import { type AlarmState, NO_ALARMS } from "./membership/alarm-log.js";
-import type { MembershipListener } from "./membership/membership-feed.js";
-import { NO_RESERVED_IDS, type ReservedIds } from "./membership/reserved-ids.js";
-import type { Latencies } from "./metrics/latencies.js";
-import type { Counters, DriverMetrics } from "./metrics/metrics.js";
-import type { DriverOptions } from "./options.js";
-import type { LocalLevel, Serve } from "./reads/reads.js";
-import { recover } from "./recovery/recovery.js";
+import type { LeaderHint } from "../../../base/errors.ts";
+import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import { abortable } from "../../../base/timing/sleep.ts";
+import type { Entry, MembershipChange } from "../../../raft/entry.ts";
+import type { Member, MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { LogStore } from "../../../raft/ports/log-store.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import { Spiller } from "./checkpoints/flush-pages.ts";
+import type { ClusterTime } from "./cluster-time.ts";
+import type { NodeCondition } from "./condition/node-condition.ts";
+import { DriverParts } from "./driver-parts.ts";
+import type { DriverSetup } from "./driver-setup.ts";
+import type { LeaderSilence } from "./leadership/leader-silence.ts";
+import type { LeaderTracker } from "./leadership/leader-tracker.ts";
+import { leaderHintOf } from "./leadership/leadership.ts";
+import { ReadyLeader } from "./leadership/ready-leader.ts";
+import { handOver, successorOf } from "./leadership/successor.ts";
+import type { Lifecycle, NodeState } from "./lifecycle.ts";
+import { type AlarmState, NO_ALARMS } from "./membership/alarm-log.ts";
+import type { MembershipListener } from "./membership/membership-feed.ts";
+import { NO_RESERVED_IDS, type ReservedIds } from "./membership/reserved-ids.ts";
+import type { Latencies } from "./metrics/latencies.ts";
+import type { Counters, DriverMetrics } from "./metrics/metrics.ts";
+import type { DriverOptions } from "./options.ts";
+import type { LocalLevel, Serve } from "./reads/reads.ts";
+import { recover } from "./recovery/recovery.ts";
 import type {
   DeadlineOptions,
   DriverReadOptions,
   MembershipChangeOptions,
-} from "./request-options.js";
-import type { ProposalOptions, Requests } from "./requests.js";
-import type { FrozenSnapshot } from "./snapshots/frozen-snapshot.js";
-import type { LogKeptFor } from "./snapshots/log-purger.js";
-import type { TransferSpace } from "./snapshots/transfer-space.js";
-import type { TickFeed } from "./tick-feed.js";
-import { TICK_WITHIN_MS } from "./ticker.js";
-import type { Admission } from "./writes/admission-control.js";
+} from "./request-options.ts";
+import type { ProposalOptions, Requests } from "./requests.ts";
+import type { FrozenSnapshot } from "./snapshots/frozen-snapshot.ts";
+import type { LogKeptFor } from "./snapshots/log-purger.ts";
+import type { TransferSpace } from "./snapshots/transfer-space.ts";
+import type { TickFeed } from "./tick-feed.ts";
+import { TICK_WITHIN_MS } from "./ticker.ts";
+import type { Admission } from "./writes/admission-control.ts";
 
 /** Deferred commands, and the writes in flight before them, take at most this many bytes. */
 const deferredBytesMax = 64 * 1024;

@@ -1,6 +1,7 @@
-import type { BatchId, Envelope, NodeId, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { HeldMessages } from "./held-messages.js";
+import type { BatchId, NodeId, Term } from "../../../base/ids.ts";
+import type { Envelope } from "../../../raft/message.ts";
+import { HeldMessages } from "./held-messages.ts";
 
 function envelope(to: number): Envelope {
   return { to: to as NodeId, message: { kind: "timeoutNow", term: 1 as Term } };

@@ -1,5 +1,6 @@
-import type { BatchId, Envelope } from "@d-engine/core";
-import { Fifo } from "./fifo.js";
+import type { BatchId } from "../../../base/ids.ts";
+import type { Envelope } from "../../../raft/message.ts";
+import { Fifo } from "./fifo.ts";
 
 interface Held {
   readonly batch: BatchId;

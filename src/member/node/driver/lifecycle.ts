@@ -1,7 +1,9 @@
-import type { Logger } from "@d-engine/core";
-import { invariant, type OpenedStorage, type Transport } from "@d-engine/core";
-import { notServing } from "./driver-errors.js";
-import { Ticker, type TickerSetup } from "./ticker.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { OpenedStorage } from "../../../raft/ports/storage-engine.ts";
+import type { Transport } from "../../../raft/ports/transport.ts";
+import { notServing } from "./driver-errors.ts";
+import { Ticker, type TickerSetup } from "./ticker.ts";
 
 /** The lifecycle state of a node. */
 export type NodeState = "starting" | "running" | "closing" | "closed" | "failed";

@@ -1,4 +1,4 @@
-import type { LogIndex } from "@d-engine/core";
+import type { LogIndex } from "../../../base/ids.ts";
 
 /** Asks a node to keep the entries after `index`, as long as the log stays within `bytesMax`. */
 export interface LogHold {

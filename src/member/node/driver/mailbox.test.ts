@@ -1,6 +1,7 @@
-import type { InputEvent, NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { Mailbox } from "./mailbox.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { InputEvent } from "../../../raft/effects.ts";
+import { Mailbox } from "./mailbox.ts";
 
 function from(peer: number): InputEvent {
   return { kind: "unreachable", peer: peer as NodeId };

@@ -1,5 +1,5 @@
-import type { InputEvent } from "@d-engine/core";
-import { Fifo } from "./fifo.js";
+import type { InputEvent } from "../../../raft/effects.ts";
+import { Fifo } from "./fifo.ts";
 
 /**
  * Delivers events one at a time so that the core is never reentered. An event posted while another

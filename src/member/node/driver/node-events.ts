@@ -1,6 +1,8 @@
-import type { Entry, LogIndex, Reply, RoleChange, SnapshotWork } from "@d-engine/core";
-import type { CoreLoopEvents } from "./core-loop.js";
-import type { DriverParts } from "./driver-parts.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { Reply, RoleChange, SnapshotWork } from "../../../raft/effects.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { CoreLoopEvents } from "./core-loop.ts";
+import type { DriverParts } from "./driver-parts.ts";
 
 /**
  * Routes core steps, ticks and shutdown to the components of a running node.

@@ -1,4 +1,5 @@
-import type { RoleChange, SnapshotLabel } from "@d-engine/core";
+import type { RoleChange } from "../../../raft/effects.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
 
 /** Receives infrequent node events for monitoring. Methods must not throw or block. */
 export interface DriverObserver {

@@ -1,4 +1,4 @@
-import type { Consistency } from "@d-engine/client";
+import type { Consistency } from "../../../client/api/client-types.ts";
 
 /** Limits and policies of the driver. Times are in milliseconds and sizes in bytes. */
 export interface DriverOptions {

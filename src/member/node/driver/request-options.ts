@@ -1,5 +1,6 @@
-import type { Consistency } from "@d-engine/client";
-import type { CancelSignal, LogIndex } from "@d-engine/core";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Consistency } from "../../../client/api/client-types.ts";
 
 export interface DeadlineOptions {
   /** An `AbortSignal`, or a compatible subset of one. */

@@ -1,50 +1,43 @@
-import type { ClockWatch } from "@d-engine/core";
-import {
-  assertNever,
-  type Clock,
-  checkTimeout,
-  EngineError,
-  type Entry,
-  type InputEvent,
-  type LeaderHint,
-  type LogIndex,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type NodeId,
-  type RaftNode,
-  type Reply,
-  type RequestId,
-  type StateMachine,
-} from "@d-engine/core";
-import { BlockWatch, restartsOf } from "./block-watch.js";
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import type { ClockWatch } from "../../../base/clock-watch.ts";
+import { EngineError, type LeaderHint } from "../../../base/errors.ts";
+import type { LogIndex, NodeId, RequestId } from "../../../base/ids.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { InputEvent, Reply } from "../../../raft/effects.ts";
+import type { Entry, MembershipChange } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import type { RaftNode } from "../../../raft/raft-node.ts";
+import { BlockWatch, restartsOf } from "./block-watch.ts";
 import {
   diskFull,
   notServing,
   refusalError,
   stopped,
   stoppedWhileProposed,
-} from "./driver-errors.js";
-import { Transfers } from "./leadership/transfers.js";
-import type { AppliedConfiguration } from "./membership/applied-configuration.js";
-import { MembershipChanges } from "./membership/membership-changes.js";
-import type { Latencies, WaitTimer } from "./metrics/latencies.js";
-import type { DriverMetrics } from "./metrics/metrics.js";
-import { type LocalLevel, Reads, type Serve } from "./reads/reads.js";
+} from "./driver-errors.ts";
+import { Transfers } from "./leadership/transfers.ts";
+import type { AppliedConfiguration } from "./membership/applied-configuration.ts";
+import { MembershipChanges } from "./membership/membership-changes.ts";
+import type { Latencies, WaitTimer } from "./metrics/latencies.ts";
+import type { DriverMetrics } from "./metrics/metrics.ts";
+import { type LocalLevel, Reads, type Serve } from "./reads/reads.ts";
 import type {
   DeadlineOptions,
   DriverReadOptions,
   MembershipChangeOptions,
-} from "./request-options.js";
+} from "./request-options.ts";
 import {
   type Admission,
   AdmissionControl,
   type AdmissionControlSetup,
-} from "./writes/admission-control.js";
-import { BatchLinger } from "./writes/batch-linger.js";
-import { HoldTimer } from "./writes/hold-timer.js";
-import { isManyReaders } from "./writes/proposal-pace.js";
-import { NEVER_DROPPED, type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.js";
-import { StrandedWrites } from "./writes/stranded-writes.js";
+} from "./writes/admission-control.ts";
+import { BatchLinger } from "./writes/batch-linger.ts";
+import { HoldTimer } from "./writes/hold-timer.ts";
+import { isManyReaders } from "./writes/proposal-pace.ts";
+import { NEVER_DROPPED, type ProposalOutcomes, ProposalQueue } from "./writes/proposal-queue.ts";
+import { StrandedWrites } from "./writes/stranded-writes.ts";
 
 export interface RequestsSetup<Result> extends AdmissionControlSetup {
   readonly node: RaftNode;

@@ -1,6 +1,6 @@
-import { DamagedPage } from "@d-engine/core/internal";
 import { expect, it, vi } from "vitest";
-import { TickFeed } from "./tick-feed.js";
+import { DamagedPage } from "../../../raft/ports/page-store.ts";
+import { TickFeed } from "./tick-feed.ts";
 
 it("runs the other tasks of a tick after one has met damage", () => {
   const [feed, later] = [new TickFeed(), vi.fn()];

@@ -1,5 +1,5 @@
-import { DamagedPage, PageFailure } from "@d-engine/core/internal";
-import { isUnreadableState } from "./unreadable-state.js";
+import { DamagedPage, PageFailure } from "../../../raft/ports/page-store.ts";
+import { isUnreadableState } from "./unreadable-state.ts";
 
 interface Listener {
   readonly tick: () => void;

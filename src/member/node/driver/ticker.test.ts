@@ -1,7 +1,7 @@
-import { ClockWatch } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "./testing/virtual-clock.js";
-import { Ticker } from "./ticker.js";
+import { ClockWatch } from "../../../base/clock-watch.ts";
+import { VirtualClock } from "./testing/virtual-clock.ts";
+import { Ticker } from "./ticker.ts";
 
 /** Creates a ticker with default settings whose next work is due at `dueMs`. */
 function newTicker() {

@@ -1,4 +1,5 @@
-import type { Clock, ClockWatch, Timer } from "@d-engine/core";
+import type { ClockWatch } from "../../../base/clock-watch.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
 
 export interface TickerSetup {
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../base/ports/clock.ts";
 
 /**
  * Time that may pass before a callback is scheduled to detect the end of the event-loop iteration.

@@ -1,5 +1,5 @@
-import { type EngineError, isEngineError } from "@d-engine/core";
-import { PageFailure } from "@d-engine/core/internal";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import { PageFailure } from "../../../raft/ports/page-store.ts";
 
 /**
  * Whether a read of the state threw because a page has failed, which the state has reported, or

@@ -1,6 +1,6 @@
 import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { Gauge, Waiter } from "./waiter.js";
+import { Gauge, Waiter } from "./waiter.ts";
 
 describe("Waiter", () => {
   it.each([

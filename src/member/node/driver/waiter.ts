@@ -1,4 +1,4 @@
-import type { CancelSignal } from "@d-engine/core";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
 
 /** The number and size of pending calls. Waiters update it as they open and close. */
 export class Gauge {

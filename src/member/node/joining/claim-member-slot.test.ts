@@ -1,11 +1,12 @@
-import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "@d-engine/core";
-import { cluster, create, fromBinary, toBinary } from "@d-engine/proto";
-import { CALL_STATUS, type CallChannel } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { maskedInstanceId } from "../members/instance-mask.js";
-import { encodeGreeting, type Greet, type Greeting } from "../members/introduction.js";
-import { claimMemberSlot, type MemberSlotSetup } from "./claim-member-slot.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../base/ids.ts";
+import { cluster, create, fromBinary, toBinary } from "../../../wire/proto/index.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallChannel } from "../../../wire/rpc/call-types.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { maskedInstanceId } from "../members/instance-mask.ts";
+import { encodeGreeting, type Greet, type Greeting } from "../members/introduction.ts";
+import { claimMemberSlot, type MemberSlotSetup } from "./claim-member-slot.ts";
 
 const clusterId = "c".repeat(32);
 const [own, lost, drawn] = ["1".repeat(32), "2".repeat(32), "3".repeat(32)] as const;

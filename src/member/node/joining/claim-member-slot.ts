@@ -1,29 +1,24 @@
-import {
-  Backoff,
-  type CancelSignal,
-  type Clock,
-  type DirectoryStart,
-  EngineError,
-  type EngineErrorCode,
-  isEngineError,
-  type Logger,
-  type NodeIdentity,
-  sleep,
-  type Term,
-} from "@d-engine/core";
-import { maskedInstanceId } from "../members/instance-mask.js";
+import { EngineError, type EngineErrorCode, isEngineError } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { DirectoryStart, NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { maskedInstanceId } from "../members/instance-mask.ts";
 import {
   decodeGreeting,
   encodeGreetRequest,
   type Greet,
   type Greeting,
-} from "../members/introduction.js";
-import type { GivenAddress } from "../members/member-search.js";
-import { otherInitialMembers } from "../members/other-initial-members.js";
-import type { PeerProof } from "../members/peer-proof.js";
-import { RESCUE_ADVICE } from "../members/rescue-advice.js";
-import type { Connect } from "./join-caller.js";
-import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.js";
+} from "../members/introduction.ts";
+import type { GivenAddress } from "../members/member-search.ts";
+import { otherInitialMembers } from "../members/other-initial-members.ts";
+import type { PeerProof } from "../members/peer-proof.ts";
+import { RESCUE_ADVICE } from "../members/rescue-advice.ts";
+import type { Connect } from "./join-caller.ts";
+import { type Attempt, attemptToJoin, type Joined, type Joining } from "./join-cluster.ts";
 
 /**
  * The instance ID with which a node joins when its data directory is empty. It is saved once the

@@ -1,12 +1,9 @@
-import {
-  type CancelSignal,
-  type Clock,
-  EngineError,
-  type NodeId,
-  nodeId,
-  sleep,
-} from "@d-engine/core";
-import { type CallNodeOptions, callNode } from "./join-caller.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type NodeId, nodeId } from "../../../base/ids.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { type CallNodeOptions, callNode } from "./join-caller.ts";
 
 export interface FindMemberOptions extends Pick<CallNodeOptions, "connect"> {
   /** Peer addresses of the running members. */

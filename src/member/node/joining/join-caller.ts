@@ -1,13 +1,16 @@
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
+import { failureOfStatus } from "../../../client/protocol/call-failure.ts";
+import type { TransportFailure } from "../../../client/protocol/client-transport.ts";
 import {
-  CLUSTER_HEADER,
-  FOR_CLUSTER_HEADER,
-  failureOfStatus,
-  type TransportFailure,
-} from "@d-engine/client/internal";
-import type { CancelSignal } from "@d-engine/core";
-import { cluster, type DescMethod, fromBinary, type MessageShape } from "@d-engine/proto";
-import { type CallChannel, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
-import type { PeerProof, Proven } from "../members/peer-proof.js";
+  cluster,
+  type DescMethod,
+  fromBinary,
+  type MessageShape,
+} from "../../../wire/proto/index.ts";
+import type { CallChannel, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import type { PeerProof, Proven } from "../members/peer-proof.ts";
 
 /** Opens a connection to the node at `host:port` for a single call. */
 export type Connect = (address: string) => CallChannel | Promise<CallChannel>;

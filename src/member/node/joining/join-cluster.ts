@@ -1,20 +1,14 @@
-import {
-  type CancelSignal,
-  type Clock,
-  EngineError,
-  type EngineErrorCode,
-  LOG_ORIGIN,
-  type Logger,
-  type LogIndex,
-  type Member,
-  type NodeId,
-  type NodeIdentity,
-  nodeId,
-  sleep,
-} from "@d-engine/core";
-import { cluster, common, create, toBinary } from "@d-engine/proto";
-import type { PeerProof } from "../members/peer-proof.js";
-import { type CallNodeOptions, type Connect, callNode } from "./join-caller.js";
+import { EngineError, type EngineErrorCode } from "../../../base/errors.ts";
+import { LOG_ORIGIN, type LogIndex, type NodeId, nodeId } from "../../../base/ids.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { cluster, common, create, toBinary } from "../../../wire/proto/index.ts";
+import type { PeerProof } from "../members/peer-proof.ts";
+import { type CallNodeOptions, type Connect, callNode } from "./join-caller.ts";
 
 /** Whether a joining node becomes a voter once caught up, or stays a learner. */
 export type JoinAs = "promotable" | "readOnly";

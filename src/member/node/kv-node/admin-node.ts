@@ -1,14 +1,11 @@
-import type {
-  LogIndex,
-  MembershipChange,
-  MembershipConfiguration,
-  NodeId,
-  SnapshotFile,
-  SnapshotLabel,
-} from "@d-engine/core";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import type { FrozenSnapshot } from "../driver/snapshots/frozen-snapshot.js";
-import type { LocalNode } from "./local-node.js";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { MembershipChange } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import type { FrozenSnapshot } from "../driver/snapshots/frozen-snapshot.ts";
+import type { LocalNode } from "./local-node.ts";
 
 /** Admin operations that a node performs without forwarding. `Driver` implements this interface. */
 export interface AdminNode {

@@ -1,8 +1,9 @@
-import { encodeReadSuccess, Slab } from "@d-engine/codec";
-import { client, create, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { AnswerBytes } from "./answer-bytes.js";
+import { encodeReadSuccess } from "../../../wire/codec/client-success-encoder.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { client, create, toBinary } from "../../../wire/proto/index.ts";
+import { AnswerBytes } from "./answer-bytes.ts";
 
 /** Key and value sizes. For small entries, the framing outweighs the data. */
 const entries = fc.array(

@@ -1,6 +1,6 @@
-import type { KvQueryResult } from "@d-engine/codec";
-import { channelPayloadSize } from "@d-engine/codec/internal";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import { channelPayloadSize } from "../../../wire/codec/channel-query.ts";
+import type { KvQueryResult } from "../../../wire/codec/kv-command.ts";
 
 /** Maximum framing overhead per key-value pair in a response, in bytes. */
 const frameBytes = 24;

@@ -1,14 +1,10 @@
-import {
-  type CancelSignal,
-  type Clock,
-  EngineError,
-  isEngineError,
-  type Timer,
-} from "@d-engine/core";
-import { BLOCK_MS, restartsOf } from "../driver/block-watch.js";
-import { Fifo } from "../driver/fifo.js";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import type { ProcessRef } from "./process-ref.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { BLOCK_MS, restartsOf } from "../driver/block-watch.ts";
+import { Fifo } from "../driver/fifo.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import type { ProcessRef } from "./process-ref.ts";
 
 export interface BackpressureQueueSetup {
   readonly clock: Clock;

@@ -1,7 +1,9 @@
-import { abortable, type CancelSignal, type Clock, type Timer } from "@d-engine/core";
-import { restartsOf } from "../driver/block-watch.js";
-import type { Driver } from "../driver/driver.js";
-import type { DeadlineOptions } from "../driver/request-options.js";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { abortable } from "../../../base/timing/sleep.ts";
+import { restartsOf } from "../driver/block-watch.ts";
+import type { Driver } from "../driver/driver.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
 
 type Timed = Pick<Driver<unknown>, "time" | "options" | "blockEndedMs">;
 

@@ -1,6 +1,8 @@
-import type { Identity } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { type Access, type AuthState, NOBODY, type WriteRefusal } from "@d-engine/kv";
+import { EngineError } from "../../../base/errors.ts";
+import type { Access } from "../../../store/kv/auth/access.ts";
+import { type AuthState, NOBODY } from "../../../store/kv/auth/auth-state.ts";
+import type { WriteRefusal } from "../../../store/kv/write-outcome.ts";
+import type { Identity } from "../../../wire/codec/kv-command.ts";
 
 /**
  * The sender of a request. A request without a caller comes from the embedding program, which has

@@ -1,10 +1,10 @@
-import type { NodeId } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.js";
-import { resolved } from "../driver/testing/outcome.js";
-import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.ts";
+import { resolved } from "../driver/testing/outcome.ts";
+import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
 
 const ttlsMs = [3_000, 10_000, 10_000, 45_000];
 const stepMs = 250;

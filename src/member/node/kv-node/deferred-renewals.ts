@@ -1,9 +1,12 @@
-import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { KvStateMachine, Lease, WriteOutcome } from "@d-engine/kv";
-import type { Driver } from "../driver/driver.js";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import { stampGapMs } from "./time-entries.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { Lease } from "../../../store/kv/leases/lease.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import type { Driver } from "../driver/driver.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import { stampGapMs } from "./time-entries.ts";
 
 /** A node rests once it has had no other write for this long. */
 const quietMs = 5_000;

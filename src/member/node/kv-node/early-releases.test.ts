@@ -1,10 +1,10 @@
-import { dequeue } from "@d-engine/client/internal";
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { EmbeddedClient } from "../clients/embedded-client.js";
-import { grant, putBound, watchEvents } from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
-import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { dequeue } from "../../../client/api/kv/enqueue.ts";
+import { EmbeddedClient } from "../clients/embedded-client.ts";
+import { grant, putBound, watchEvents } from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.ts";
+import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
 
 const queue = "_coordination/lock/a/queue/1/";
 const key = `${queue}1`;

@@ -1,17 +1,13 @@
-import { EngineError } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import {
-  type KeyRange,
-  type KvStateMachine,
-  lowestByte,
-  prefixRange,
-  type WriteOutcome,
-} from "@d-engine/kv";
-import { PlainLock } from "@d-engine/kv/internal";
-import type { Driver } from "../driver/driver.js";
-import type { CallDeadline } from "./call-deadline.js";
-import type { Ranges } from "./expiry-gate.js";
-import type { WriteRequestOptions } from "./local-node.js";
+import { BusyMap } from "../../../base/busy-map.ts";
+import { EngineError } from "../../../base/errors.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { PlainLock } from "../../../store/kv/plain-lock.ts";
+import { type KeyRange, lowestByte, prefixRange } from "../../../store/kv/prefix-range.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import type { Driver } from "../driver/driver.ts";
+import type { CallDeadline } from "./call-deadline.ts";
+import type { Ranges } from "./expiry-gate.ts";
+import type { WriteRequestOptions } from "./local-node.ts";
 
 /** The keys of `withLock`. They are never reused, so a release can be repeated. */
 const lockPrefix = "_coordination/lock/";

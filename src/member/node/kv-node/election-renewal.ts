@@ -1,6 +1,7 @@
-import type { ExpireCommand } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { KvStateMachine, Lease } from "@d-engine/kv";
+import { isEngineError } from "../../../base/errors.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { Lease } from "../../../store/kv/leases/lease.ts";
+import type { ExpireCommand } from "../../../wire/codec/kv-command.ts";
 
 export interface ElectionRenewalSetup {
   readonly store: Pick<KvStateMachine, "grantedLease" | "grantedLeasesAfter">;

@@ -1,16 +1,16 @@
-import type { PutOptions } from "@d-engine/client";
-import { prefixRange } from "@d-engine/kv";
 import { describe, expect, it, vi } from "vitest";
-import { EmbeddedClient } from "../clients/embedded-client.js";
-import { NodeBackend } from "../clients/node-backend.js";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { kv, putFor } from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
-import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { CallDeadline } from "./call-deadline.js";
-import { Expiry } from "./expiry.js";
-import { ExpiryGate } from "./expiry-gate.js";
+import type { PutOptions } from "../../../client/index.ts";
+import { prefixRange } from "../../../store/kv/prefix-range.ts";
+import { EmbeddedClient } from "../clients/embedded-client.ts";
+import { NodeBackend } from "../clients/node-backend.ts";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { kv, putFor } from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.ts";
+import { startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { CallDeadline } from "./call-deadline.ts";
+import { Expiry } from "./expiry.ts";
+import { ExpiryGate } from "./expiry-gate.ts";
 
 const cache = { prefix: "cache/" };
 

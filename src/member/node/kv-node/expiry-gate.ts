@@ -1,11 +1,16 @@
-import { backoffMs, EngineError, sleep } from "@d-engine/core";
-import type { KeyRange, KvStateMachine, WriteOutcome } from "@d-engine/kv";
-import { KeyRanges, type Overdue, type OverdueQuery } from "@d-engine/kv/internal";
-import type { Driver } from "../driver/driver.js";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import { CallDeadline } from "./call-deadline.js";
-import type { WriteRequestOptions } from "./local-node.js";
-import type { UrgentExpiry } from "./urgent-expiry.js";
+import { EngineError } from "../../../base/errors.ts";
+import { backoffMs } from "../../../base/timing/backoff.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { KeyRanges } from "../../../store/kv/auth/key-ranges.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { Overdue, OverdueQuery } from "../../../store/kv/leases/overdue-keys.ts";
+import type { KeyRange } from "../../../store/kv/prefix-range.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import type { Driver } from "../driver/driver.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import { CallDeadline } from "./call-deadline.ts";
+import type { WriteRequestOptions } from "./local-node.ts";
+import type { UrgentExpiry } from "./urgent-expiry.ts";
 
 export interface ExpiryGateSetup {
   readonly driver: Driver<WriteOutcome>;

@@ -1,8 +1,8 @@
-import { PageFailure } from "@d-engine/core/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { putFor } from "../driver/testing/kv-commands.js";
-import { resolved } from "../driver/testing/outcome.js";
-import { startLeader } from "../driver/testing/start-kv-node.js";
+import { PageFailure } from "../../../raft/ports/page-store.ts";
+import { putFor } from "../driver/testing/kv-commands.ts";
+import { resolved } from "../driver/testing/outcome.ts";
+import { startLeader } from "../driver/testing/start-kv-node.ts";
 
 function failPage(): never {
   throw new PageFailure("DATA_CORRUPTION", "a page is damaged");

@@ -1,7 +1,7 @@
-import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
-import type { ClusterTime } from "../driver/cluster-time.js";
-import { isUnreadableState } from "../driver/unreadable-state.js";
-import type { TimedStore } from "./timed-store.js";
+import type { ExpireCommand, LeaseDeadline } from "../../../wire/codec/kv-command.ts";
+import type { ClusterTime } from "../driver/cluster-time.ts";
+import { isUnreadableState } from "../driver/unreadable-state.ts";
+import type { TimedStore } from "./timed-store.ts";
 
 type ProposeExpiry = (command: ExpireCommand, stampMs: number) => Promise<void>;
 

@@ -1,4 +1,4 @@
-import type { EngineError } from "@d-engine/core";
+import type { EngineError } from "../../../base/errors.ts";
 
 /**
  * A feature level specifies which commands a build can apply. All members must support a level
@@ -29,7 +29,7 @@ export {
   EXCHANGE_LEVEL,
   KV_COMMANDS_LEVEL,
   RESTORED_CLUSTER_LEVEL,
-} from "@d-engine/kv/internal";
+} from "../../../store/kv/commands.ts";
 
 /** Checks whether all members support a feature level. */
 export interface FeatureGate {

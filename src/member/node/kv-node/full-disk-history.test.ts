@@ -1,10 +1,11 @@
-import { KvStateMachine, MemoryQuota } from "@d-engine/kv";
-import { DiskReserve, NO_QUOTA } from "@d-engine/kv/internal";
 import { describe, expect, it } from "vitest";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { kv } from "../driver/testing/kv-commands.js";
-import { resolved } from "../driver/testing/outcome.js";
-import { startLeader } from "../driver/testing/start-kv-node.js";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { DiskReserve } from "../../../store/kv/room/disk-reserve.ts";
+import { MemoryQuota, NO_QUOTA } from "../../../store/kv/room/memory-quota.ts";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { kv } from "../driver/testing/kv-commands.ts";
+import { resolved } from "../driver/testing/outcome.ts";
+import { startLeader } from "../driver/testing/start-kv-node.ts";
 
 const sizeBytes = 2 ** 30;
 

@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../base/ports/clock.ts";
 
 /** Number of samples per retention period, which determines the precision of ages. */
 const samplesMax = 16;

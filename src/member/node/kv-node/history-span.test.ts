@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { HistorySpan } from "./history-span.js";
+import { HistorySpan } from "./history-span.ts";
 
 it("reports the age of the oldest revision, slightly too low at worst", () => {
   const store = { revision: 0, oldestRevision: 0 };

@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import type { TimedStore } from "./timed-store.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { TimedStore } from "./timed-store.ts";
 
 /** A sample is taken each time the history has grown by this fraction. */
 const samplingStep = 1 / 64;

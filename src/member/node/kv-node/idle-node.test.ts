@@ -1,9 +1,10 @@
-import { encodeDelete, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { kv, putFor } from "../driver/testing/kv-commands.js";
-import { follow, resolved } from "../driver/testing/outcome.js";
-import { startLeader } from "../driver/testing/start-kv-node.js";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeDelete } from "../../../wire/codec/write-command-encoder.ts";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { kv, putFor } from "../driver/testing/kv-commands.ts";
+import { follow, resolved } from "../driver/testing/outcome.ts";
+import { startLeader } from "../driver/testing/start-kv-node.ts";
 
 describe("An idle node", () => {
   it("wakes up four times per second", async () => {

@@ -1,19 +1,21 @@
-import { appendStamp, Slab, withIdentity } from "@d-engine/codec";
-import { EngineError, type LeaderHint } from "@d-engine/core";
-import type { CommandDemands, KvStateMachine } from "@d-engine/kv";
-import { decodeProposed } from "@d-engine/kv/internal";
-import type { ClusterTime } from "../driver/cluster-time.js";
-import type { AlarmState } from "../driver/membership/alarm-log.js";
-import type { Admission } from "../driver/writes/admission-control.js";
-import { accessOf, type Caller, identityOf, PROGRAM, throwDenial } from "./caller.js";
+import { EngineError, type LeaderHint } from "../../../base/errors.ts";
+import { decodeProposed } from "../../../store/kv/check/decode-command.ts";
+import type { CommandDemands } from "../../../store/kv/check/demands.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, withIdentity } from "../../../wire/codec/write-marks.ts";
+import type { ClusterTime } from "../driver/cluster-time.ts";
+import type { AlarmState } from "../driver/membership/alarm-log.ts";
+import type { Admission } from "../driver/writes/admission-control.ts";
+import { accessOf, type Caller, identityOf, PROGRAM, throwDenial } from "./caller.ts";
 import {
   AUTH_LEVEL,
   COUNTER_LEVEL,
   EXCHANGE_LEVEL,
   type FeatureGate,
   KV_COMMANDS_LEVEL,
-} from "./feature-gate.js";
-import { checkAlarms } from "./raised-alarms.js";
+} from "./feature-gate.ts";
+import { checkAlarms } from "./raised-alarms.ts";
 
 export interface KvIntakeDriver {
   readonly time: ClusterTime;

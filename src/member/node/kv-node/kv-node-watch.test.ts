@@ -1,8 +1,11 @@
-import { encodeDelete, encodePut, Slab, stringToKey } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
-import type { LocalWatch } from "../watch/local-watch.js";
-import { endOf, eventText, oneKey, prefixed, takeAll } from "../watch/testing/watched.js";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeDelete } from "../../../wire/codec/write-command-encoder.ts";
+import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
+import type { LocalWatch } from "../watch/local-watch.ts";
+import { endOf, eventText, oneKey, prefixed, takeAll } from "../watch/testing/watched.ts";
 
 const slab = new Slab();
 const put = (key: string, value: string): Uint8Array =>

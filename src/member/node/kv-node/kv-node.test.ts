@@ -1,18 +1,21 @@
-import { appendStamp, encodeKvQuery, type KvQuery, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "../driver/testing/commands.js";
-import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved, settled } from "../driver/testing/outcome.js";
+import { EngineError } from "../../../base/errors.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { KvQuery } from "../../../wire/codec/kv-command.ts";
+import { encodeKvQuery } from "../../../wire/codec/kv-query-encoder.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp } from "../../../wire/codec/write-marks.ts";
+import { put, text, utf8 } from "../driver/testing/commands.ts";
+import { grant, keepAlive, kv, putBound, putFor } from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved, settled } from "../driver/testing/outcome.ts";
 import {
   type RunningKvNode,
   startCluster,
   startKvNode,
   startLeader,
-} from "../driver/testing/start-kv-node.js";
-import type { FeatureGate } from "./feature-gate.js";
-import { KvNode } from "./kv-node.js";
+} from "../driver/testing/start-kv-node.ts";
+import type { FeatureGate } from "./feature-gate.ts";
+import { KvNode } from "./kv-node.ts";
 
 const slab = new Slab();
 

@@ -1,51 +1,48 @@
-import type { KeyValue } from "@d-engine/client";
-import {
-  appendStamp,
-  CodecError,
-  decodeKvQuery,
-  encodeKvWrite,
-  encodePut,
-  encodeWriteCommand,
-  type KvQuery,
-  type KvQueryResult,
-  keyToString,
-  Slab,
-  stringToKey,
-  type WriteCommand,
-  withIdentity,
-} from "@d-engine/codec";
-import { channelPayloadIn, isWaitingExchange } from "@d-engine/codec/internal";
-import { EngineError, invariant, type LeaderHint, type NodeIdentity } from "@d-engine/core";
-import { DamagedPage } from "@d-engine/core/internal";
+import { EngineError, type LeaderHint } from "../../../base/errors.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { KeyValue } from "../../../client/api/client-types.ts";
+import { DamagedPage } from "../../../raft/ports/page-store.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { readDenialOf } from "../../../store/kv/auth/authorize.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { LoweredLimits } from "../../../store/kv/limits.ts";
 import {
   type KeyRange,
-  type KvStateMachine,
-  type LoweredLimits,
   lowestByte,
   prefixRange,
-  readDenialOf,
   shortBound,
   shortSpan,
   spanRange,
-  type WriteOutcome,
-} from "@d-engine/kv";
-import { type Health, judgeHealth } from "../driver/condition/health.js";
-import type { Driver } from "../driver/driver.js";
-import { notServing, stoppedWhileProposed } from "../driver/driver-errors.js";
-import { LongRead } from "../driver/reads/pending-read.js";
-import { isUnreadableState } from "../driver/unreadable-state.js";
-import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
-import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.js";
-import { WatchHub, type WatchMetrics } from "../watch/watch-hub.js";
-import { AnswerBytes } from "./answer-bytes.js";
-import { CallDeadline } from "./call-deadline.js";
-import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.js";
-import { DeferredRenewals } from "./deferred-renewals.js";
-import { EarlyReleases } from "./early-releases.js";
-import { ExpiryGate, type OnHeld, type Ranges } from "./expiry-gate.js";
-import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.js";
-import { HistorySpan } from "./history-span.js";
-import { KvIntake, type KvProposal } from "./kv-intake.js";
+} from "../../../store/kv/prefix-range.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import { channelPayloadIn } from "../../../wire/codec/channel-query.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { isWaitingExchange } from "../../../wire/codec/exchange-encoder.ts";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { decodeKvQuery } from "../../../wire/codec/kv-query-decoder.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import { encodeWriteCommand } from "../../../wire/codec/write-command-encoder.ts";
+import { appendStamp, encodeKvWrite, withIdentity } from "../../../wire/codec/write-marks.ts";
+import { type Health, judgeHealth } from "../driver/condition/health.ts";
+import type { Driver } from "../driver/driver.ts";
+import { notServing, stoppedWhileProposed } from "../driver/driver-errors.ts";
+import { LongRead } from "../driver/reads/pending-read.ts";
+import { isUnreadableState } from "../driver/unreadable-state.ts";
+import type { LocalWatch, WatchSpec } from "../watch/local-watch.ts";
+import { WATCH_DEFAULTS, type WatchBounds } from "../watch/watch-bounds.ts";
+import { WatchHub, type WatchMetrics } from "../watch/watch-hub.ts";
+import { AnswerBytes } from "./answer-bytes.ts";
+import { CallDeadline } from "./call-deadline.ts";
+import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.ts";
+import { DeferredRenewals } from "./deferred-renewals.ts";
+import { EarlyReleases } from "./early-releases.ts";
+import { ExpiryGate, type OnHeld, type Ranges } from "./expiry-gate.ts";
+import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.ts";
+import { HistorySpan } from "./history-span.ts";
+import { KvIntake, type KvProposal } from "./kv-intake.ts";
 import type {
   DataIntegrity,
   LocalMembership,
@@ -56,17 +53,17 @@ import type {
   ScanRequestOptions,
   WatchRequestOptions,
   WriteRequestOptions,
-} from "./local-node.js";
-import { getAll, PART, type Scanned, scanAll } from "./long-answers.js";
-import { MaintenanceProposer } from "./maintenance-proposer.js";
-import { type NodeAuth, StoreAuth } from "./node-auth.js";
-import { NodeChannels } from "./node-channels.js";
-import type { MaintenanceCommand } from "./timed-store.js";
-import { FAILED, TurnQueue } from "./turn-queue.js";
-import { UrgentExpiry } from "./urgent-expiry.js";
-import { WaitingExchanges } from "./waiting-exchanges.js";
-import { WallClockExpiry } from "./wall-clock-expiry.js";
-import { WriteLane } from "./write-lane.js";
+} from "./local-node.ts";
+import { getAll, PART, type Scanned, scanAll } from "./long-answers.ts";
+import { MaintenanceProposer } from "./maintenance-proposer.ts";
+import { type NodeAuth, StoreAuth } from "./node-auth.ts";
+import { NodeChannels } from "./node-channels.ts";
+import type { MaintenanceCommand } from "./timed-store.ts";
+import { FAILED, TurnQueue } from "./turn-queue.ts";
+import { UrgentExpiry } from "./urgent-expiry.ts";
+import { WaitingExchanges } from "./waiting-exchanges.ts";
+import { WallClockExpiry } from "./wall-clock-expiry.ts";
+import { WriteLane } from "./write-lane.ts";
 
 /** The part of `MemberGuard` that tracks whether authentication is enabled. */
 export interface AuthGuard {

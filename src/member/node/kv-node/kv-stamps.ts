@@ -1,6 +1,8 @@
-import { appendStamp, decodeWriteCommand, encodeKvWrite, Slab, stampOf } from "@d-engine/codec";
-import type { KvStateMachine } from "@d-engine/kv";
-import type { StampSource } from "../driver/cluster-time.js";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { appendStamp, encodeKvWrite, stampOf } from "../../../wire/codec/write-marks.ts";
+import type { StampSource } from "../driver/cluster-time.ts";
 
 type StampedStore = Pick<KvStateMachine, "lastStampMs"> &
   Partial<Pick<KvStateMachine, "nextDeadlineMs" | "query">>;

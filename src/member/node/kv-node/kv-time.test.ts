@@ -1,7 +1,7 @@
-import { decodeWriteCommand } from "@d-engine/codec";
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "../driver/testing/commands.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { put, text, utf8 } from "../driver/testing/commands.ts";
 import {
   grant,
   keepAlive,
@@ -9,10 +9,10 @@ import {
   putFor,
   type SeenEvent,
   watchEvents,
-} from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
-import { SnapshotCluster } from "../driver/testing/snapshot-cluster.js";
-import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
+} from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.ts";
+import { SnapshotCluster } from "../driver/testing/snapshot-cluster.ts";
+import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
 
 const ids = [1, 2, 3] as NodeId[];
 

@@ -1,15 +1,16 @@
-import { encodePut, Slab } from "@d-engine/codec";
 import { describe, expect, it, vi } from "vitest";
-import { applyNext, bytes, put } from "../../../kv/test/commands.js";
-import { PagedMachine } from "../../../kv/test/paged-machine.js";
-import { kv } from "../driver/testing/kv-commands.js";
-import { resolved } from "../driver/testing/outcome.js";
-import { startLeader } from "../driver/testing/start-kv-node.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { endOf, prefixed } from "../watch/testing/watched.js";
-import { WATCH_DEFAULTS } from "../watch/watch-bounds.js";
-import { WatchHub } from "../watch/watch-hub.js";
-import { scanAll } from "./long-answers.js";
+import { applyNext, bytes, put } from "../../../../test/kv/commands.ts";
+import { PagedMachine } from "../../../../test/kv/paged-machine.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { kv } from "../driver/testing/kv-commands.ts";
+import { resolved } from "../driver/testing/outcome.ts";
+import { startLeader } from "../driver/testing/start-kv-node.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { endOf, prefixed } from "../watch/testing/watched.ts";
+import { WATCH_DEFAULTS } from "../watch/watch-bounds.ts";
+import { WatchHub } from "../watch/watch-hub.ts";
+import { scanAll } from "./long-answers.ts";
 
 const MiB = 2 ** 20;
 const largePut = (key: string) => encodePut(new Slab(), bytes(key), new Uint8Array(MiB));

@@ -1,40 +1,38 @@
+import type { LeaderHint } from "../../../base/errors.ts";
+import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
 import type {
   BackupReport,
-  Compacted,
   DivergenceReport,
+  Verification,
+} from "../../../client/api/admin/cluster-admin.ts";
+import type { ListRequest, SpaceRequest } from "../../../client/api/admin/space-requests.ts";
+import type {
+  Compacted,
   KeyListing,
-  KeyValue,
   SpaceReport,
   StoreUsage,
-  Verification,
-} from "@d-engine/client";
-import type { ListRequest, SpaceRequest } from "@d-engine/client/internal";
-import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import type {
-  CancelSignal,
-  LeaderHint,
-  LogIndex,
-  MembershipChange,
-  MembershipConfiguration,
-  NodeId,
-  NodeIdentity,
-  PeerStatus,
-  RoleKind,
-  Term,
-} from "@d-engine/core";
-import type { WriteOutcome } from "@d-engine/kv";
-import type { Health } from "../driver/condition/health.js";
-import type { MembershipListener } from "../driver/membership/membership-feed.js";
+} from "../../../client/api/admin/space-types.ts";
+import type { KeyValue } from "../../../client/api/client-types.ts";
+import type { RoleKind } from "../../../raft/effects.ts";
+import type { MembershipChange } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import type { PeerStatus } from "../../../raft/status.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import type { Health } from "../driver/condition/health.ts";
+import type { MembershipListener } from "../driver/membership/membership-feed.ts";
 import type {
   DeadlineOptions,
   DriverReadOptions,
   MembershipChangeOptions,
-} from "../driver/request-options.js";
-import type { LocalWatch, WatchSpec } from "../watch/local-watch.js";
-import type { Caller } from "./caller.js";
-import type { NodeAuth } from "./node-auth.js";
+} from "../driver/request-options.ts";
+import type { LocalWatch, WatchSpec } from "../watch/local-watch.ts";
+import type { Caller } from "./caller.ts";
+import type { NodeAuth } from "./node-auth.ts";
 
-export type { WriteOutcome } from "@d-engine/kv";
+export type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
 
 /** A node's current view of itself. */
 export interface LocalNodeStatus {

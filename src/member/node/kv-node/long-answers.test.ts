@@ -1,12 +1,13 @@
-import { workDone, workSince } from "@d-engine/core";
-import { type KvStateMachine, KvView } from "@d-engine/kv";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { put, text, utf8 } from "../driver/testing/commands.js";
-import { grant } from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
-import { startLeader } from "../driver/testing/start-kv-node.js";
-import { AnswerBytes } from "./answer-bytes.js";
-import { getAll, scanAll } from "./long-answers.js";
+import { workDone, workSince } from "../../../base/work.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { KvView } from "../../../store/kv/kv-view.ts";
+import { put, text, utf8 } from "../driver/testing/commands.ts";
+import { grant } from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.ts";
+import { startLeader } from "../driver/testing/start-kv-node.ts";
+import { AnswerBytes } from "./answer-bytes.ts";
+import { getAll, scanAll } from "./long-answers.ts";
 
 async function startWith(keys: number) {
   const running = await startLeader();

@@ -1,8 +1,11 @@
-import { keyToString, stringToKey } from "@d-engine/codec";
-import { type KvStateMachine, prefixRange, type RecordReader, recordValue } from "@d-engine/kv";
-import { PART_BYTES } from "@d-engine/kv/internal";
-import { LongRead } from "../driver/reads/pending-read.js";
-import { AnswerBytes } from "./answer-bytes.js";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { PART_BYTES } from "../../../store/kv/parts.ts";
+import { prefixRange } from "../../../store/kv/prefix-range.ts";
+import { recordValue } from "../../../store/kv/records/record.ts";
+import type { RecordReader } from "../../../store/kv/records/record-reader.ts";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
+import { LongRead } from "../driver/reads/pending-read.ts";
+import { AnswerBytes } from "./answer-bytes.ts";
 
 /** Number of keys read per slice, which takes about a millisecond. */
 export const PART = 1_000;

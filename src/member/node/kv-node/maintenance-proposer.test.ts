@@ -1,12 +1,13 @@
-import { EngineError, type Term } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { ClusterTime } from "../driver/cluster-time.js";
-import { Counters } from "../driver/metrics/metrics.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { MaintenanceProposer } from "./maintenance-proposer.js";
-import { LeaseBook } from "./testing/lease-book.js";
-import type { MaintenanceCommand } from "./timed-store.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { ClusterTime } from "../driver/cluster-time.ts";
+import { Counters } from "../driver/metrics/metrics.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { MaintenanceProposer } from "./maintenance-proposer.ts";
+import { LeaseBook } from "./testing/lease-book.ts";
+import type { MaintenanceCommand } from "./timed-store.ts";
 
 const tickMs = 10;
 

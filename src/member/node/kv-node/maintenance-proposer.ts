@@ -1,12 +1,15 @@
-import type { ExpireCommand } from "@d-engine/codec";
-import { type Clock, invariant, isEngineError, type Term } from "@d-engine/core";
-import type { ClusterTime } from "../driver/cluster-time.js";
-import type { Counters } from "../driver/metrics/metrics.js";
-import type { ElectionRenewalSetup } from "./election-renewal.js";
-import type { ExpiryLoad } from "./expiry.js";
-import { HistoryAge } from "./history-age.js";
-import { type DeferredDeadlines, StoreMaintenance } from "./store-maintenance.js";
-import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { ExpireCommand } from "../../../wire/codec/kv-command.ts";
+import type { ClusterTime } from "../driver/cluster-time.ts";
+import type { Counters } from "../driver/metrics/metrics.ts";
+import type { ElectionRenewalSetup } from "./election-renewal.ts";
+import type { ExpiryLoad } from "./expiry.ts";
+import { HistoryAge } from "./history-age.ts";
+import { type DeferredDeadlines, StoreMaintenance } from "./store-maintenance.ts";
+import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.ts";
 
 export interface MaintenanceProposerSetup {
   readonly store: TimedStore;

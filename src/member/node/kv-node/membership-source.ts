@@ -1,7 +1,8 @@
-import type { MembershipSnapshot } from "@d-engine/client";
-import type { ChangeSource } from "@d-engine/client/internal";
-import type { MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { Driver } from "../driver/driver.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { ChangeSource } from "../../../client/api/changes.ts";
+import type { MembershipSnapshot } from "../../../client/api/client-types.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { Driver } from "../driver/driver.ts";
 
 /** Reports the membership that `driver` applies, until the driver stops. */
 export function membershipSource<Result>(driver: Driver<Result>): ChangeSource<MembershipSnapshot> {

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { addUsers, authChange } from "../../../server/test/auth-changes.js";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { follow, resolved } from "../driver/testing/outcome.js";
-import { startLeader } from "../driver/testing/start-kv-node.js";
-import { ANONYMOUS, PROGRAM } from "./caller.js";
+import { addUsers, authChange } from "../../../../test/server/auth-changes.ts";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { follow, resolved } from "../driver/testing/outcome.ts";
+import { startLeader } from "../driver/testing/start-kv-node.ts";
+import { ANONYMOUS, PROGRAM } from "./caller.ts";
 
 it.each([
   { who: "the host", caller: undefined, change: "enable" },

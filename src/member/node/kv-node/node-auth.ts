@@ -1,7 +1,11 @@
-import { type AuthCommand, encodeKvWrite, Slab } from "@d-engine/codec";
-import { type AuthState, deniedRoot, type KvStateMachine } from "@d-engine/kv";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import { accessOf, type Caller, throwDenial } from "./caller.js";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import { deniedRoot } from "../../../store/kv/auth/denials.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { AuthCommand } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import { accessOf, type Caller, throwDenial } from "./caller.ts";
 
 export interface AuthOptions extends DeadlineOptions {
   /** @defaultValue the embedding program */

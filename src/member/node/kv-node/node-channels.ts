@@ -1,15 +1,14 @@
-import { CodecError, type KvQueryResult } from "@d-engine/codec";
-import {
-  asChannelResult,
-  type ChannelRequest,
-  decodeChannelRequest,
-} from "@d-engine/codec/internal";
-import { EngineError } from "@d-engine/core";
-import type { KvStateMachine, WriteOutcome } from "@d-engine/kv";
-import { ChannelHub } from "../channels/channel-hub.js";
-import type { Driver } from "../driver/driver.js";
-import { accessOf } from "./caller.js";
-import type { QueryRequestOptions } from "./local-node.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import { type ChannelRequest, decodeChannelRequest } from "../../../wire/codec/channel.ts";
+import { asChannelResult } from "../../../wire/codec/channel-query.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import type { KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { ChannelHub } from "../channels/channel-hub.ts";
+import type { Driver } from "../driver/driver.ts";
+import { accessOf } from "./caller.ts";
+import type { QueryRequestOptions } from "./local-node.ts";
 
 export interface NodeChannelsSetup {
   readonly driver: Driver<WriteOutcome>;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
 
 /**
  * Keeps the process alive while a caller awaits something driven by background timers. Node.js

@@ -1,13 +1,15 @@
-import type { TxnOperation, WriteCommand } from "@d-engine/codec";
-import { EngineError, type Logger, silentLogger } from "@d-engine/core";
-import type { Driver } from "../driver/driver.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type Logger, silentLogger } from "../../../base/ports/logger.ts";
+import type { TxnOperation } from "../../../wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import type { Driver } from "../driver/driver.ts";
 import {
   type Alarm,
   type AlarmChange,
   encodeSystemCommand,
-} from "../driver/membership/system-command.js";
-import { ALARMS_LEVEL } from "./feature-gate.js";
-import type { KvNode } from "./kv-node.js";
+} from "../driver/membership/system-command.ts";
+import { ALARMS_LEVEL } from "./feature-gate.ts";
+import type { KvNode } from "./kv-node.ts";
 
 /** Maximum number of raised alarms. Their member IDs are arbitrary, so nothing else bounds them. */
 const alarmsMax = 1_024;

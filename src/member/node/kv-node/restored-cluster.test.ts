@@ -1,9 +1,12 @@
-import { encodeKvWrite, encodePut, Slab, stringToKey } from "@d-engine/codec";
-import { type LogIndex, type NodeId, nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { resolved } from "../driver/testing/outcome.js";
-import { SnapshotCluster } from "../driver/testing/snapshot-cluster.js";
-import { endOf, prefixed, takeAll } from "../watch/testing/watched.js";
+import { type LogIndex, type NodeId, nodeId } from "../../../base/ids.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { resolved } from "../driver/testing/outcome.ts";
+import { SnapshotCluster } from "../driver/testing/snapshot-cluster.ts";
+import { endOf, prefixed, takeAll } from "../watch/testing/watched.ts";
 
 const slab = new Slab();
 const ids = [1, 2, 3].map(nodeId);

@@ -1,12 +1,12 @@
-import type { CompactCommand, ExpireCommand } from "@d-engine/codec";
-import type { Clock } from "@d-engine/core";
-import type { ClusterTime } from "../driver/cluster-time.js";
-import type { DeferredRenewals } from "./deferred-renewals.js";
-import { ElectionRenewal, type ElectionRenewalSetup } from "./election-renewal.js";
-import { Expiry, type ExpiryLoad } from "./expiry.js";
-import type { HistoryAge } from "./history-age.js";
-import { stampGapMs } from "./time-entries.js";
-import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { CompactCommand, ExpireCommand } from "../../../wire/codec/kv-command.ts";
+import type { ClusterTime } from "../driver/cluster-time.ts";
+import type { DeferredRenewals } from "./deferred-renewals.ts";
+import { ElectionRenewal, type ElectionRenewalSetup } from "./election-renewal.ts";
+import { Expiry, type ExpiryLoad } from "./expiry.ts";
+import type { HistoryAge } from "./history-age.ts";
+import { stampGapMs } from "./time-entries.ts";
+import type { MaintenanceCommand, ProposeMaintenance, TimedStore } from "./timed-store.ts";
 
 /** Delay after a failed proposal, since the cause, such as a full disk, tends to persist. */
 const retryDelayMs = 100;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { grant, keepAlive, putBound, putFor } from "../driver/testing/kv-commands.js";
-import { resolved } from "../driver/testing/outcome.js";
-import { SnapshotCluster } from "../driver/testing/snapshot-cluster.js";
-import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.js";
-import { stampGapMs } from "./time-entries.js";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { grant, keepAlive, putBound, putFor } from "../driver/testing/kv-commands.ts";
+import { resolved } from "../driver/testing/outcome.ts";
+import { SnapshotCluster } from "../driver/testing/snapshot-cluster.ts";
+import { type RunningKvNode, startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
+import { stampGapMs } from "./time-entries.ts";
 
 const minuteMs = 60_000;
 const dayMs = 24 * 60 * minuteMs;

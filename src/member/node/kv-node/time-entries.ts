@@ -1,4 +1,4 @@
-import { STAMP_GAP_MS_MIN } from "../driver/cluster-time.js";
+import { STAMP_GAP_MS_MIN } from "../driver/cluster-time.ts";
 
 /** Longer than the renewal interval of a default lease, whose renewals then suffice. */
 const shortGapMs = 5_000;

@@ -1,4 +1,9 @@
-import type { CompactCommand, ExpireCommand, LeaseDeadline, TimeCommand } from "@d-engine/codec";
+import type {
+  CompactCommand,
+  ExpireCommand,
+  LeaseDeadline,
+  TimeCommand,
+} from "../../../wire/codec/kv-command.ts";
 
 /** The part of the key-value store that maintenance needs. */
 export interface TimedStore {

@@ -1,9 +1,10 @@
-import type { TxnCommand, WriteCommand } from "@d-engine/codec";
-import { carriesTurnClaim, type TurnClaim, turnClaimOf } from "@d-engine/codec/internal";
-import type { Clock, Timer } from "@d-engine/core";
-import type { WriteOutcome } from "@d-engine/kv";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import { conflict, footprintOf, invalidates, type TxnFootprint } from "./txn-footprint.js";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import type { TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { carriesTurnClaim, type TurnClaim, turnClaimOf } from "../../../wire/codec/turn-claim.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import { conflict, footprintOf, invalidates, type TxnFootprint } from "./txn-footprint.ts";
 
 /** A transaction that has failed its compares, and that its sender will retry. */
 interface Waiter {

@@ -1,5 +1,5 @@
-import type { KeySpan, TxnCommand, TxnOperation } from "@d-engine/codec";
-import { type KeyRange, shortSpan, spanRange } from "@d-engine/kv";
+import { type KeyRange, shortSpan, spanRange } from "../../../store/kv/prefix-range.ts";
+import type { KeySpan, TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
 
 /** The keys that a transaction depends on, and those that it changes. Both may include others. */
 export interface TxnFootprint {

@@ -1,7 +1,9 @@
-import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
-import { EXPIRE_LEASES_MAX, type KeyRange, type KvStateMachine } from "@d-engine/kv";
-import { OVERDUE_SEARCH_KEYS, type Overdue } from "@d-engine/kv/internal";
-import type { ClusterTime } from "../driver/cluster-time.js";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { EXPIRE_LEASES_MAX } from "../../../store/kv/leases/bounds.ts";
+import { OVERDUE_SEARCH_KEYS, type Overdue } from "../../../store/kv/leases/overdue-keys.ts";
+import type { KeyRange } from "../../../store/kv/prefix-range.ts";
+import type { ExpireCommand, LeaseDeadline } from "../../../wire/codec/kv-command.ts";
+import type { ClusterTime } from "../driver/cluster-time.ts";
 
 export interface UrgentExpirySetup {
   readonly store: KvStateMachine;

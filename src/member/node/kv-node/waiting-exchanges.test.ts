@@ -1,15 +1,14 @@
-import type { AuthCommand } from "@d-engine/codec";
-import type { ExchangeCommand } from "@d-engine/codec/internal";
-import { exchangeResultIn } from "@d-engine/codec/internal";
-import { PageFailure } from "@d-engine/core/internal";
 import { describe, expect, it, vi } from "vitest";
-import { change, identityOf } from "../../../kv/test/auth-commands.js";
-import { put, utf8 } from "../driver/testing/commands.js";
-import { kv } from "../driver/testing/kv-commands.js";
-import { follow, resolved } from "../driver/testing/outcome.js";
-import { startCluster, startLeader } from "../driver/testing/start-kv-node.js";
-import type { KvNode } from "./kv-node.js";
-import type { WriteRequestOptions } from "./local-node.js";
+import { change, identityOf } from "../../../../test/kv/auth-commands.ts";
+import { PageFailure } from "../../../raft/ports/page-store.ts";
+import { type ExchangeCommand, exchangeResultIn } from "../../../wire/codec/exchange.ts";
+import type { AuthCommand } from "../../../wire/codec/kv-command.ts";
+import { put, utf8 } from "../driver/testing/commands.ts";
+import { kv } from "../driver/testing/kv-commands.ts";
+import { follow, resolved } from "../driver/testing/outcome.ts";
+import { startCluster, startLeader } from "../driver/testing/start-kv-node.ts";
+import type { KvNode } from "./kv-node.ts";
+import type { WriteRequestOptions } from "./local-node.ts";
 
 const step = {
   action: "put",

@@ -1,14 +1,16 @@
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { RevisionEvents } from "../../../store/kv/history/revision-events.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
 import {
   asDetail,
   type ExchangeCommand,
   type ExchangeStop,
   type ExchangeTake,
   emptyExchange,
-} from "@d-engine/codec/internal";
-import type { Clock, Timer } from "@d-engine/core";
-import type { KvStateMachine, RevisionEvents, WriteOutcome } from "@d-engine/kv";
-import { isUnreadableState } from "../driver/unreadable-state.js";
-import type { WriteRequestOptions } from "./local-node.js";
+} from "../../../wire/codec/exchange.ts";
+import { isUnreadableState } from "../driver/unreadable-state.ts";
+import type { WriteRequestOptions } from "./local-node.ts";
 
 export interface WaitingExchangesSetup {
   readonly store: KvStateMachine;

@@ -1,10 +1,10 @@
-import type { Txn } from "@d-engine/client";
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { EmbeddedClient } from "../clients/embedded-client.js";
-import { watchEvents } from "../driver/testing/kv-commands.js";
-import { follow, outcomeOf, resolved } from "../driver/testing/outcome.js";
-import { followerOf, SnapshotCluster } from "../driver/testing/snapshot-cluster.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Txn } from "../../../client/index.ts";
+import { EmbeddedClient } from "../clients/embedded-client.ts";
+import { watchEvents } from "../driver/testing/kv-commands.ts";
+import { follow, outcomeOf, resolved } from "../driver/testing/outcome.ts";
+import { followerOf, SnapshotCluster } from "../driver/testing/snapshot-cluster.ts";
 
 const hour = 3_600_000;
 

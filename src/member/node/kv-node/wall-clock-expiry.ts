@@ -1,7 +1,7 @@
-import type { ExpireCommand } from "@d-engine/codec";
-import type { Clock } from "@d-engine/core";
-import type { KvStateMachine } from "@d-engine/kv";
-import { Expiry, type ExpiryLoad } from "./expiry.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { ExpireCommand } from "../../../wire/codec/kv-command.ts";
+import { Expiry, type ExpiryLoad } from "./expiry.ts";
 
 export interface WallClockExpirySetup {
   readonly store: KvStateMachine;

@@ -1,13 +1,13 @@
-import type { WriteOutcome } from "@d-engine/kv";
-import type { Driver } from "../driver/driver.js";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import type { Driver } from "../driver/driver.ts";
 import {
   BackpressureQueue,
   type BackpressureQueueSetup,
   QUEUE_LIMITS,
-} from "./backpressure-queue.js";
-import type { OnHeld } from "./expiry-gate.js";
-import type { WriteRequestOptions } from "./local-node.js";
-import { ProcessRef } from "./process-ref.js";
+} from "./backpressure-queue.ts";
+import type { OnHeld } from "./expiry-gate.ts";
+import type { WriteRequestOptions } from "./local-node.ts";
+import { ProcessRef } from "./process-ref.ts";
 
 /** The part of a `KvNode` that a lane uses. */
 interface LanedNode {

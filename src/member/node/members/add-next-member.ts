@@ -1,11 +1,12 @@
-import { EngineError, type NodeId, nodeId } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import { type NodeId, nodeId } from "../../../base/ids.ts";
 import {
   encodeSystemCommand,
   type ReservedPromotion,
-} from "../driver/membership/system-command.js";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
-import type { KvNode } from "../kv-node/kv-node.js";
+} from "../driver/membership/system-command.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.ts";
+import type { KvNode } from "../kv-node/kv-node.ts";
 
 /**
  * Adds a learner under an ID that no member has had, and resolves with that ID (rule: reserved-ids).

@@ -1,8 +1,11 @@
-import { EngineError, type Member, nodeId, silentLogger } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { decodeSystemCommand, type Place } from "../driver/membership/system-command.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { AddressRecorder } from "./address-recorder.js";
+import { EngineError } from "../../../base/errors.ts";
+import { nodeId } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import { decodeSystemCommand, type Place } from "../driver/membership/system-command.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { AddressRecorder } from "./address-recorder.ts";
 
 let clock: VirtualClock;
 let members: Member[];

@@ -1,14 +1,17 @@
-import type { Logger } from "@d-engine/core";
-import { type Clock, isEngineError, type Member, type NodeId } from "@d-engine/core";
-import type { AnnouncedPlaces } from "../driver/membership/member-addresses.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { AnnouncedPlaces } from "../driver/membership/member-addresses.ts";
 import {
   encodeSystemCommand,
   type Place,
   type PlaceMember,
   placeOf,
-} from "../driver/membership/system-command.js";
-import { ETCD_PARITY_LEVEL, type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.js";
-import { isSameAddress } from "./member-place.js";
+} from "../driver/membership/system-command.ts";
+import { ETCD_PARITY_LEVEL, type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.ts";
+import { isSameAddress } from "./member-place.ts";
 
 export interface AddressRecorderSetup extends AnnouncedPlaces {
   /** The members of the current configuration, with their recorded addresses. */

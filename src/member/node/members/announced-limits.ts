@@ -1,5 +1,5 @@
-import { KV_LIMITS_DEFAULTS } from "@d-engine/kv";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import { KV_LIMITS_DEFAULTS } from "../../../store/kv/limits.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
 
 /** The settings that limit what may enter the log, with their names in the configuration file. */
 export const SHARED_LIMITS = {

@@ -1,8 +1,10 @@
 /** Advice for operators, used in the bootstrap messages below. */
-import type { Member, NodeId } from "@d-engine/core";
-import { shortInstanceId } from "./instance-mask.js";
-import type { Introduction } from "./introduction.js";
-import { RESCUE_ADVICE } from "./rescue-advice.js";
+
+import type { NodeId } from "../../../base/ids.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import { shortInstanceId } from "./instance-mask.ts";
+import type { Introduction } from "./introduction.ts";
+import { RESCUE_ADVICE } from "./rescue-advice.ts";
 
 const advice = "list permanently lost members in found_without";
 const onlyIfNew =

@@ -1,10 +1,13 @@
-import type { Clock, Logger, NodeId, NodeIdentity } from "@d-engine/core";
-import type { InstanceDirectory } from "./handshake.js";
-import type { IncarnationTracker } from "./incarnation-tracker.js";
-import type { Greet, Greeting, Introduction } from "./introduction.js";
-import type { MemberGuard } from "./member-guard.js";
-import type { GivenAddress } from "./member-search.js";
-import type { PeerProof } from "./peer-proof.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import type { InstanceDirectory } from "./handshake.ts";
+import type { IncarnationTracker } from "./incarnation-tracker.ts";
+import type { Greet, Greeting, Introduction } from "./introduction.ts";
+import type { MemberGuard } from "./member-guard.ts";
+import type { GivenAddress } from "./member-search.ts";
+import type { PeerProof } from "./peer-proof.ts";
 
 export interface BootstrapSetup {
   readonly identity: NodeIdentity;

@@ -1,21 +1,17 @@
-import { encodePut, Slab } from "@d-engine/codec";
-import {
-  type EngineError,
-  LOG_ORIGIN,
-  type LogIndex,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeStatus,
-  type Term,
-} from "@d-engine/core";
-import { fromBinary, peer } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { encodeSystemCommand } from "../driver/membership/system-command.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import type { BootstrapSetup } from "./bootstrap-setup.js";
-import { ClusterBootstrap } from "./cluster-bootstrap.js";
-import { IncarnationTracker } from "./incarnation-tracker.js";
-import { encodeGreeting, type Greet, introductionOf } from "./introduction.js";
+import type { EngineError } from "../../../base/errors.ts";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../base/ids.ts";
+import type { NodeStatus } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { fromBinary, peer } from "../../../wire/proto/index.ts";
+import { encodeSystemCommand } from "../driver/membership/system-command.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import type { BootstrapSetup } from "./bootstrap-setup.ts";
+import { ClusterBootstrap } from "./cluster-bootstrap.ts";
+import { IncarnationTracker } from "./incarnation-tracker.ts";
+import { encodeGreeting, type Greet, introductionOf } from "./introduction.ts";
 
 const clusterId = "c".repeat(32);
 const instance = (id: number, life = 0) => `${life}${id}`.padStart(32, "0");

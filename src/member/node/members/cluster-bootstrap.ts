@@ -1,14 +1,10 @@
-import {
-  Backoff,
-  EngineError,
-  type EngineErrorCode,
-  type Entry,
-  type Member,
-  type NodeId,
-  sleep,
-  type Term,
-} from "@d-engine/core";
-import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.js";
+import { EngineError, type EngineErrorCode } from "../../../base/errors.ts";
+import type { NodeId, Term } from "../../../base/ids.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.ts";
 import {
   ASKS_AGAIN,
   JOINS_AGAIN,
@@ -16,20 +12,20 @@ import {
   notAllRecorded,
   replaced,
   waitingFor,
-} from "./bootstrap-messages.js";
-import type { BootstrapSetup } from "./bootstrap-setup.js";
-import { refusePeer, removedReason } from "./handshake.js";
-import { maskedGreeting } from "./instance-mask.js";
+} from "./bootstrap-messages.ts";
+import type { BootstrapSetup } from "./bootstrap-setup.ts";
+import { refusePeer, removedReason } from "./handshake.ts";
+import { maskedGreeting } from "./instance-mask.ts";
 import {
   decodeGreeting,
   encodeGreetRequest,
   type Greeting,
   type Introduction,
-} from "./introduction.js";
-import { LoggedMembers } from "./logged-members.js";
-import { otherInitialMembers } from "./other-initial-members.js";
-import type { PeerProof } from "./peer-proof.js";
-import { RESCUE_ADVICE } from "./rescue-advice.js";
+} from "./introduction.ts";
+import { LoggedMembers } from "./logged-members.ts";
+import { otherInitialMembers } from "./other-initial-members.ts";
+import type { PeerProof } from "./peer-proof.ts";
+import { RESCUE_ADVICE } from "./rescue-advice.ts";
 
 /** Initial and maximum backoff between handshakes with a member. */
 const backoffFirstMs = 50;

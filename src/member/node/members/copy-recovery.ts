@@ -1,23 +1,22 @@
+import { EngineError } from "../../../base/errors.ts";
 import {
-  allVoters,
-  Backoff,
-  type Clock,
   compareLogIds,
-  EngineError,
   LOG_ORIGIN,
-  type Logger,
   type LogId,
   type LogIndex,
-  type MembershipConfiguration,
   type NodeId,
-  sleep,
   type Term,
-  voterSetsOf,
-} from "@d-engine/core";
-import type { IncarnationTracker } from "./incarnation-tracker.js";
-import type { Greeting, Introduction, VoterList } from "./introduction.js";
-import { TRUST_ADVICE } from "./rejoin-required.js";
-import { RESCUE_ADVICE } from "./rescue-advice.js";
+} from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { allVoters, voterSetsOf } from "../../../raft/quorum/voter-sets.ts";
+import type { IncarnationTracker } from "./incarnation-tracker.ts";
+import type { Greeting, Introduction, VoterList } from "./introduction.ts";
+import { TRUST_ADVICE } from "./rejoin-required.ts";
+import { RESCUE_ADVICE } from "./rescue-advice.ts";
 
 export interface CopyRecoverySetup {
   readonly self: NodeId;

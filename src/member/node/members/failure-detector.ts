@@ -1,5 +1,6 @@
-import type { Clock, NodeId } from "@d-engine/core";
-import type { LeaderTracker } from "../driver/leadership/leader-tracker.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { LeaderTracker } from "../driver/leadership/leader-tracker.ts";
 
 export interface FailureDetectorSetup {
   readonly self: NodeId;

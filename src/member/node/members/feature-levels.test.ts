@@ -1,15 +1,11 @@
-import {
-  EngineError,
-  LOG_ORIGIN,
-  type MembershipConfiguration,
-  type NodeId,
-  nodeId,
-} from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { silentLogger } from "../../../core/src/ports/logger.js";
-import { decodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.js";
-import { KV_COMMANDS_LEVEL } from "../kv-node/feature-gate.js";
-import { FeatureLevels } from "./feature-levels.js";
+import { EngineError } from "../../../base/errors.ts";
+import { LOG_ORIGIN, type NodeId, nodeId } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { decodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.ts";
+import { KV_COMMANDS_LEVEL } from "../kv-node/feature-gate.ts";
+import { FeatureLevels } from "./feature-levels.ts";
 
 /** Creates the leader of three nodes, whose peers have announced the given levels. */
 function leaderOfThree(announced: Readonly<Record<number, number>>) {

@@ -1,13 +1,10 @@
-import type { Logger } from "@d-engine/core";
-import {
-  EngineError,
-  isEngineError,
-  type MembershipConfiguration,
-  type NodeId,
-} from "@d-engine/core";
-import { encodeSystemCommand } from "../driver/membership/system-command.js";
-import { EXCHANGE_LEVEL, FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
-import type { LevelObjection } from "./usable-level.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { encodeSystemCommand } from "../driver/membership/system-command.ts";
+import { EXCHANGE_LEVEL, FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.ts";
+import type { LevelObjection } from "./usable-level.ts";
 
 export interface FeatureLevelsSetup {
   readonly self: NodeId;

@@ -1,6 +1,8 @@
-import { type NodeId, type RaftStatus, silentLogger } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { FullDiskHandover } from "./full-disk-handover.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import { FullDiskHandover } from "./full-disk-handover.ts";
 
 /** A leader whose transfers succeed, after which it is the leader again. */
 function leaderOf(id: number, others: readonly number[], down: readonly number[] = []) {

@@ -1,11 +1,9 @@
-import {
-  type Clock,
-  isEngineError,
-  type Logger,
-  type NodeId,
-  type RaftStatus,
-} from "@d-engine/core";
-import { successorOf } from "../driver/leadership/successor.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import { successorOf } from "../driver/leadership/successor.ts";
 
 export interface FullDiskHandoverSetup {
   readonly driver: {

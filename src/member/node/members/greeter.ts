@@ -1,6 +1,7 @@
-import { peer } from "@d-engine/proto";
-import { CALL_STATUS, type CallChannel, callStatusName, type ReceivedHeaders } from "@d-engine/rpc";
-import type { Greet } from "./introduction.js";
+import { peer } from "../../../wire/proto/index.ts";
+import { CALL_STATUS, callStatusName } from "../../../wire/rpc/call-status.ts";
+import type { CallChannel, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { Greet } from "./introduction.ts";
 
 /**
  * A short timeout is enough: a live member responds quickly, and the handshake is retried anyway.

@@ -1,8 +1,8 @@
-import { type LogIndex, nodeId } from "@d-engine/core";
-import type { CallHeaders } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
+import { type LogIndex, nodeId } from "../../../base/ids.ts";
+import type { CallHeaders } from "../../../wire/rpc/call-types.ts";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import { FEATURE_LEVEL } from "../kv-node/feature-gate.ts";
 import {
   identityHeaders,
   type PeerIdentity,
@@ -12,7 +12,7 @@ import {
   refusePeer,
   removalHeaders,
   removedReason,
-} from "./handshake.js";
+} from "./handshake.ts";
 
 const local: PeerIdentity = {
   clusterId: "c".repeat(32),

@@ -1,17 +1,13 @@
-import {
-  type DirectoryStart,
-  type LogIndex,
-  type NodeId,
-  nodeId,
-  withLineage,
-} from "@d-engine/core";
-import type { MemorySize } from "@d-engine/kv";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
-import type { Place } from "../driver/membership/system-command.js";
-import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limits.js";
-import { formatSummary, type LogSummary, parseSummary } from "./divergence/log-summary.js";
-import { shortInstanceId } from "./instance-mask.js";
-import { placeHeaders, readPlace } from "./member-place.js";
+import { type LogIndex, type NodeId, nodeId } from "../../../base/ids.ts";
+import type { DirectoryStart } from "../../../raft/ports/storage-engine.ts";
+import { withLineage } from "../../../raft/start-lineage.ts";
+import type { MemorySize } from "../../../store/kv/room/store-memory.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { Place } from "../driver/membership/system-command.ts";
+import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limits.ts";
+import { formatSummary, type LogSummary, parseSummary } from "./divergence/log-summary.ts";
+import { shortInstanceId } from "./instance-mask.ts";
+import { placeHeaders, readPlace } from "./member-place.ts";
 
 /** The identity that a node presents on every peer connection (rule: node-identity). */
 export interface PeerIdentity extends Partial<Place> {

@@ -1,13 +1,12 @@
-import {
-  type DirectoryStart,
-  type KnownStart,
-  type NodeId,
-  nodeId,
-  type StartRecords,
-  startAfter,
-} from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { IncarnationTracker } from "./incarnation-tracker.js";
+import { type NodeId, nodeId } from "../../../base/ids.ts";
+import type {
+  DirectoryStart,
+  KnownStart,
+  StartRecords,
+} from "../../../raft/ports/storage-engine.ts";
+import { startAfter } from "../../../raft/start-lineage.ts";
+import { IncarnationTracker } from "./incarnation-tracker.ts";
 
 const two = nodeId(2);
 const directory = "2".repeat(32);

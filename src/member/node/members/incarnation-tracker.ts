@@ -1,5 +1,7 @@
-import { type DirectoryStart, descendsFrom, type NodeId, type StartRecords } from "@d-engine/core";
-import type { PeerIdentity } from "./handshake.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { DirectoryStart, StartRecords } from "../../../raft/ports/storage-engine.ts";
+import { descendsFrom } from "../../../raft/start-lineage.ts";
+import type { PeerIdentity } from "./handshake.ts";
 
 /** The result of checking a member's incarnation. */
 export type StartVerdict =

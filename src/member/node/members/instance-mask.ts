@@ -3,7 +3,7 @@
  * Unverified callers get only a prefix, which distinguishes directories but leaves 96 bits to
  * guess.
  */
-import type { Greeting } from "./introduction.js";
+import type { Greeting } from "./introduction.ts";
 
 const visibleDigits = 8;
 

@@ -1,8 +1,10 @@
-import { type Entry, type LogIndex, nodeId, silentLogger, type Term } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { LeaderTracker } from "../driver/leadership/leader-tracker.js";
-import { decodeSystemCommand } from "../driver/membership/system-command.js";
-import { InstanceRegistrar } from "./instance-registrar.js";
+import { type LogIndex, nodeId, type Term } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { LeaderTracker } from "../driver/leadership/leader-tracker.ts";
+import { decodeSystemCommand } from "../driver/membership/system-command.ts";
+import { InstanceRegistrar } from "./instance-registrar.ts";
 
 const directoryOf = (id: number) => ({ nodeId: nodeId(id), instanceId: String(id).repeat(32) });
 

@@ -1,16 +1,12 @@
-import type { Logger } from "@d-engine/core";
-import {
-  type EngineError,
-  type Entry,
-  isEngineError,
-  type LogIndex,
-  type NodeId,
-} from "@d-engine/core";
-import type { LeaderTracker } from "../driver/leadership/leader-tracker.js";
-import { encodeSystemCommand } from "../driver/membership/system-command.js";
-import type { LocalNodeStatus } from "../kv-node/local-node.js";
-import type { InstanceDirectory, PeerIdentity } from "./handshake.js";
-import type { Succession } from "./succession.js";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { LeaderTracker } from "../driver/leadership/leader-tracker.ts";
+import { encodeSystemCommand } from "../driver/membership/system-command.ts";
+import type { LocalNodeStatus } from "../kv-node/local-node.ts";
+import type { InstanceDirectory, PeerIdentity } from "./handshake.ts";
+import type { Succession } from "./succession.ts";
 
 export interface InstanceRegistrarSetup {
   readonly self: PeerIdentity;

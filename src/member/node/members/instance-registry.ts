@@ -1,7 +1,8 @@
-import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { Alarm, ExpectedMember, Place } from "../driver/membership/system-command.js";
-import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.js";
-import { MemberReservations } from "./member-reservations.js";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { Alarm, ExpectedMember, Place } from "../driver/membership/system-command.ts";
+import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.ts";
+import { MemberReservations } from "./member-reservations.ts";
 
 /** The data directory that a node had when it was removed from the cluster. */
 export interface Removal {

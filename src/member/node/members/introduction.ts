@@ -1,17 +1,11 @@
-import {
-  type DirectoryStart,
-  type LogId,
-  type LogIndex,
-  type NodeId,
-  nodeId,
-  type Term,
-  withLineage,
-} from "@d-engine/core";
-import { create, fromBinary, peer, toBinary } from "@d-engine/proto";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
-import { formatSummary, type LogSummary, parseSummary } from "./divergence/log-summary.js";
-import type { StateHash } from "./divergence/state-hasher.js";
-import { hostPortOf } from "./member-place.js";
+import { type LogId, type LogIndex, type NodeId, nodeId, type Term } from "../../../base/ids.ts";
+import type { DirectoryStart } from "../../../raft/ports/storage-engine.ts";
+import { withLineage } from "../../../raft/start-lineage.ts";
+import { create, fromBinary, peer, toBinary } from "../../../wire/proto/index.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { formatSummary, type LogSummary, parseSummary } from "./divergence/log-summary.ts";
+import type { StateHash } from "./divergence/state-hasher.ts";
+import { hostPortOf } from "./member-place.ts";
 
 /** The identity that a node presents in the bootstrap handshake. */
 export interface Introduction {

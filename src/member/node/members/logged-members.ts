@@ -1,5 +1,6 @@
-import type { Entry, LogIndex, NodeId } from "@d-engine/core";
-import { decodeSystemCommand, isSystemCommand } from "../driver/membership/system-command.js";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { decodeSystemCommand, isSystemCommand } from "../driver/membership/system-command.ts";
 
 /**
  * Tracks two facts from the log, committed or not, that bootstrap needs: whether a client has

@@ -1,7 +1,7 @@
-import type { Entry, LogIndex, MembershipChange, NodeId, Term } from "@d-engine/core";
-import { nodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { MemberDirectories } from "./member-directories.js";
+import { type LogIndex, type NodeId, nodeId, type Term } from "../../../base/ids.ts";
+import type { Entry, MembershipChange } from "../../../raft/entry.ts";
+import { MemberDirectories } from "./member-directories.ts";
 
 const two = nodeId(2);
 const [former, present] = ["1".repeat(32), "2".repeat(32)];

@@ -1,5 +1,6 @@
-import type { Entry, LogIndex, NodeId } from "@d-engine/core";
-import type { InstanceDirectory } from "./handshake.js";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { InstanceDirectory } from "./handshake.ts";
 
 /** The replicated instance records, as applied on this node. */
 export interface RecordedDirectories extends InstanceDirectory {

@@ -1,13 +1,13 @@
-import type { NodeIdentity } from "@d-engine/core";
-import { type InstanceDirectory, refusePeer } from "./handshake.js";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { type InstanceDirectory, refusePeer } from "./handshake.ts";
 import {
   decodeGreeting,
   encodeGreetRequest,
   type Greet,
   type Greeting,
   type Introduction,
-} from "./introduction.js";
-import type { PeerProof } from "./peer-proof.js";
+} from "./introduction.ts";
+import type { PeerProof } from "./peer-proof.ts";
 
 export interface MemberGreeterSetup {
   readonly identity: NodeIdentity;

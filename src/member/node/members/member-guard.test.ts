@@ -1,7 +1,8 @@
-import { type LogIndex, nodeId, silentLogger } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import type { Named } from "./handshake.js";
-import { MemberGuard } from "./member-guard.js";
+import { type LogIndex, nodeId } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { Named } from "./handshake.ts";
+import { MemberGuard } from "./member-guard.ts";
 
 /** The state of node 1, which has recorded node 2 but not node 3. */
 const healthy = { authEnabled: true, members: [1, 2, 3], leader: 1 as number | undefined };

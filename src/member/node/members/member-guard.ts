@@ -1,6 +1,7 @@
-import { noClusterSecretWarning } from "@d-engine/client/internal";
-import type { Logger, NodeId } from "@d-engine/core";
-import type { InstanceDirectory, Named } from "./handshake.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { noClusterSecretWarning } from "../../../client/api/admin/cluster-secret-warning.ts";
+import type { InstanceDirectory, Named } from "./handshake.ts";
 
 /** The guard's view of the running node. */
 export interface GuardedNode {

@@ -1,21 +1,24 @@
-import { EngineError, type Entry, type LogId, type LogIndex, silentLogger } from "@d-engine/core";
-import type { Driver } from "../driver/driver.js";
-import type { DriverSetup } from "../driver/driver-setup.js";
-import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.js";
-import type { RaiseLevel } from "../driver/membership/system-command.js";
-import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
-import type { DataIntegrity } from "../kv-node/local-node.js";
-import { CopyRecovery, type RecoveringNode, voterListOf } from "./copy-recovery.js";
-import { DataChecks } from "./divergence/data-checks.js";
-import { type DataReport, DivergenceMonitor } from "./divergence/divergence-monitor.js";
-import { LeaderCheck } from "./divergence/leader-check.js";
-import type { LogSummary } from "./divergence/log-summary.js";
-import { TermMarkers, termMarkerCommand } from "./divergence/term-markers.js";
-import type { IncarnationTracker } from "./incarnation-tracker.js";
-import type { Greeting, Introduction } from "./introduction.js";
-import { greetMember, type MemberGreeterSetup } from "./member-greeter.js";
-import { RejoinRequired } from "./rejoin-required.js";
-import type { SystemStateMachine } from "./system-state-machine.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { Driver } from "../driver/driver.ts";
+import type { DriverSetup } from "../driver/driver-setup.ts";
+import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.ts";
+import type { RaiseLevel } from "../driver/membership/system-command.ts";
+import { FEATURE_LEVEL } from "../kv-node/feature-gate.ts";
+import type { DataIntegrity } from "../kv-node/local-node.ts";
+import { CopyRecovery, type RecoveringNode, voterListOf } from "./copy-recovery.ts";
+import { DataChecks } from "./divergence/data-checks.ts";
+import { type DataReport, DivergenceMonitor } from "./divergence/divergence-monitor.ts";
+import { LeaderCheck } from "./divergence/leader-check.ts";
+import type { LogSummary } from "./divergence/log-summary.ts";
+import { TermMarkers, termMarkerCommand } from "./divergence/term-markers.ts";
+import type { IncarnationTracker } from "./incarnation-tracker.ts";
+import type { Greeting, Introduction } from "./introduction.ts";
+import { greetMember, type MemberGreeterSetup } from "./member-greeter.ts";
+import { RejoinRequired } from "./rejoin-required.ts";
+import type { SystemStateMachine } from "./system-state-machine.ts";
 
 export interface MemberIntegritySetup<Result>
   extends Pick<

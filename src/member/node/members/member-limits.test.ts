@@ -1,7 +1,8 @@
-import { type Logger, type NodeId, nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limits.js";
-import { MemberLimits } from "./member-limits.js";
+import { type NodeId, nodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { type AnnouncedLimits, limitHeaders, readLimits } from "./announced-limits.ts";
+import { MemberLimits } from "./member-limits.ts";
 
 const MiB = 2 ** 20;
 const own = {

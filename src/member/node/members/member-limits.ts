@@ -1,12 +1,13 @@
-import type { Logger, NodeId } from "@d-engine/core";
-import { KV_LIMITS_DEFAULTS } from "@d-engine/kv";
-import { type CommandLimit, commandBytesWithin } from "../driver/writes/command-size.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { KV_LIMITS_DEFAULTS } from "../../../store/kv/limits.ts";
+import { type CommandLimit, commandBytesWithin } from "../driver/writes/command-size.ts";
 import {
   type AnnouncedLimits,
   SHARED_LIMIT_NAMES,
   SHARED_LIMITS,
   type SharedLimit,
-} from "./announced-limits.js";
+} from "./announced-limits.ts";
 
 export interface MemberLimitsSetup {
   readonly self: NodeId;

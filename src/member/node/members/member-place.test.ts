@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import { placeHeaders, readPlace } from "./member-place.js";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import { placeHeaders, readPlace } from "./member-place.ts";
 
 describe("readPlace", () => {
   it.each([

@@ -1,5 +1,6 @@
-import { type CallHeaders, parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
-import { type Place, placeOf } from "../driver/membership/system-command.js";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import { type Place, placeOf } from "../driver/membership/system-command.ts";
 
 const addressKey = "x-d-engine-address";
 const zoneKey = "x-d-engine-zone";

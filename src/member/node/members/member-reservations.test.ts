@@ -1,10 +1,11 @@
-import type { LogIndex, MembershipConfiguration, NodeId, Term } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { promotionOf } from "../driver/membership/reserved-ids.js";
-import { encodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.js";
-import { ALARMS_LEVEL, ETCD_PARITY_LEVEL, EXPECTED_MEMBER_LEVEL } from "../kv-node/feature-gate.js";
-import { SystemStateMachine } from "./system-state-machine.js";
+import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { promotionOf } from "../driver/membership/reserved-ids.ts";
+import { encodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.ts";
+import { ALARMS_LEVEL, ETCD_PARITY_LEVEL, EXPECTED_MEMBER_LEVEL } from "../kv-node/feature-gate.ts";
+import { SystemStateMachine } from "./system-state-machine.ts";
 
 type Machine = SystemStateMachine<unknown>;
 const four = 4 as NodeId;

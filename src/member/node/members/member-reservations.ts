@@ -1,5 +1,6 @@
-import type { LogIndex, MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { ReservedPromotion } from "../driver/membership/system-command.js";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { ReservedPromotion } from "../driver/membership/system-command.ts";
 
 export interface Reservation {
   readonly promotion: ReservedPromotion;

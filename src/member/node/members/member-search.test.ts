@@ -1,9 +1,9 @@
-import { LOG_ORIGIN, type LogIndex, type NodeId, nodeId, type Term } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { IncarnationTracker } from "./incarnation-tracker.js";
-import { encodeGreeting, type Introduction } from "./introduction.js";
-import { MemberSearch } from "./member-search.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, nodeId, type Term } from "../../../base/ids.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { IncarnationTracker } from "./incarnation-tracker.ts";
+import { encodeGreeting, type Introduction } from "./introduction.ts";
+import { MemberSearch } from "./member-search.ts";
 
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 const clusterId = "c".repeat(32);

@@ -1,8 +1,12 @@
-import { type Clock, type Member, type NodeId, type Random, sleep } from "@d-engine/core";
-import type { IncarnationTracker } from "./incarnation-tracker.js";
-import type { Greeting } from "./introduction.js";
-import { greetMember, type MemberGreeterSetup } from "./member-greeter.js";
-import { isSameAddress } from "./member-place.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { IncarnationTracker } from "./incarnation-tracker.ts";
+import type { Greeting } from "./introduction.ts";
+import { greetMember, type MemberGreeterSetup } from "./member-greeter.ts";
+import { isSameAddress } from "./member-place.ts";
 
 /** An address from the current settings, with the expected member's ID if one is given. */
 export interface GivenAddress {

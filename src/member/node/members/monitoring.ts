@@ -1,5 +1,5 @@
-import type { NodeId } from "@d-engine/core";
-import { LatencyHistogram } from "../driver/metrics/latency-histogram.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { LatencyHistogram } from "../driver/metrics/latency-histogram.ts";
 
 /** A node's traffic with one other member since it started. */
 export class PeerTraffic {

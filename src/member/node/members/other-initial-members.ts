@@ -1,5 +1,6 @@
-import type { Member, NodeIdentity } from "@d-engine/core";
-import type { GivenAddress } from "./member-search.js";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import type { GivenAddress } from "./member-search.ts";
 
 /**
  * Returns the other initial members. Addresses from the current settings override those stored in

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { PeerAddresses } from "./peer-addresses.js";
+import { PeerAddresses } from "./peer-addresses.ts";
 
 /** Reports failures until the address changes, and returns how many that took. */
 function failures(addresses: PeerAddresses): number {

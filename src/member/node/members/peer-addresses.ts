@@ -1,4 +1,4 @@
-import { isSameAddress } from "./member-place.js";
+import { isSameAddress } from "./member-place.ts";
 
 /** Maximum number of addresses to rotate through for one peer. */
 const addressesMax = 3;

@@ -1,12 +1,13 @@
-import { type KnownStart, type LogIndex, type NodeId, nodeId } from "@d-engine/core";
-import type { CallHeaders } from "@d-engine/rpc";
 import { beforeEach, describe, expect, it } from "vitest";
-import { silentLogger } from "../../../core/src/ports/logger.js";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import type { PeerIdentity } from "./handshake.js";
-import { IncarnationTracker } from "./incarnation-tracker.js";
-import { PeerAdmission, type PeerAdmissionOptions } from "./peer-admission.js";
-import type { PeerProof } from "./peer-proof.js";
+import { type LogIndex, type NodeId, nodeId } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { KnownStart } from "../../../raft/ports/storage-engine.ts";
+import type { CallHeaders } from "../../../wire/rpc/call-types.ts";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import type { PeerIdentity } from "./handshake.ts";
+import { IncarnationTracker } from "./incarnation-tracker.ts";
+import { PeerAdmission, type PeerAdmissionOptions } from "./peer-admission.ts";
+import type { PeerProof } from "./peer-proof.ts";
 
 const one = nodeId(1);
 const two = nodeId(2);

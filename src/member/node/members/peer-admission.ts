@@ -1,10 +1,12 @@
-import type { DirectoryStart, Logger, LogIndex, NodeId } from "@d-engine/core";
-import type { MemorySize } from "@d-engine/kv";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
-import { type Place, placeOf } from "../driver/membership/system-command.js";
-import { StatusError } from "../streams/served-call.js";
-import type { AnnouncedLimits } from "./announced-limits.js";
-import type { LogSummary } from "./divergence/log-summary.js";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { DirectoryStart } from "../../../raft/ports/storage-engine.ts";
+import type { MemorySize } from "../../../store/kv/room/store-memory.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { type Place, placeOf } from "../driver/membership/system-command.ts";
+import { StatusError } from "../streams/served-call.ts";
+import type { AnnouncedLimits } from "./announced-limits.ts";
+import type { LogSummary } from "./divergence/log-summary.ts";
 import {
   formerHeaders,
   formerReason,
@@ -22,11 +24,11 @@ import {
   removalHeaders,
   removedReason,
   usableLevelHeaders,
-} from "./handshake.js";
-import type { IncarnationTracker } from "./incarnation-tracker.js";
-import type { MemberGuard } from "./member-guard.js";
-import type { PeerProof } from "./peer-proof.js";
-import { PeerWarnings } from "./peer-warnings.js";
+} from "./handshake.ts";
+import type { IncarnationTracker } from "./incarnation-tracker.ts";
+import type { MemberGuard } from "./member-guard.ts";
+import type { PeerProof } from "./peer-proof.ts";
+import { PeerWarnings } from "./peer-warnings.ts";
 
 /** The result of checking the peer on a connection. */
 export type Admission = { readonly peer: PeerIdentity } | Refused;

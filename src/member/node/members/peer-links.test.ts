@@ -1,6 +1,6 @@
-import { nodeId } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { type PeerLinkLike, PeerLinks } from "./peer-links.js";
+import { nodeId } from "../../../base/ids.ts";
+import { type PeerLinkLike, PeerLinks } from "./peer-links.ts";
 
 const two = nodeId(2);
 const three = nodeId(3);

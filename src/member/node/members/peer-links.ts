@@ -1,5 +1,5 @@
-import type { NodeId } from "@d-engine/core";
-import { PeerAddresses } from "./peer-addresses.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { PeerAddresses } from "./peer-addresses.ts";
 
 /** A connection to one peer at one address. */
 export interface PeerLinkLike {

@@ -1,4 +1,4 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
 
 /** The identity fields that a cluster-secret proof covers. A joining node knows only these. */
 export interface Proven {

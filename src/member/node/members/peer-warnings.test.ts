@@ -1,6 +1,6 @@
-import { silentLogger } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { PeerWarnings } from "./peer-warnings.js";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import { PeerWarnings } from "./peer-warnings.ts";
 
 function setUp() {
   const lines: string[] = [];

@@ -1,4 +1,4 @@
-import type { Logger } from "@d-engine/core";
+import type { Logger } from "../../../base/ports/logger.ts";
 
 const peersMax = 64;
 const linesPerWindowMax = 20;

@@ -1,10 +1,13 @@
-import { LOG_ORIGIN, type Logger, type LogIndex, nodeId } from "@d-engine/core";
-import { KvStateMachine, MemoryQuota, type MemorySize } from "@d-engine/kv";
-import { DiskReserve } from "@d-engine/kv/internal";
 import { describe, expect, it } from "vitest";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import { identityHeaders, type PeerIdentity, readIdentity } from "./handshake.js";
-import { QuotaSync } from "./quota-sync.js";
+import { LOG_ORIGIN, type LogIndex, nodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { DiskReserve } from "../../../store/kv/room/disk-reserve.ts";
+import { MemoryQuota } from "../../../store/kv/room/memory-quota.ts";
+import type { MemorySize } from "../../../store/kv/room/store-memory.ts";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import { identityHeaders, type PeerIdentity, readIdentity } from "./handshake.ts";
+import { QuotaSync } from "./quota-sync.ts";
 
 const own = 1_000_000;
 const smallPut = Uint8Array.of(0x0a, 3, 0x0a, 1, 0x30);

@@ -1,5 +1,10 @@
-import type { Clock, Logger, MembershipConfiguration, NodeId } from "@d-engine/core";
-import type { KvStateMachine, MemorySize, RoomLevel } from "@d-engine/kv";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { RoomLevel } from "../../../store/kv/room/memory-quota.ts";
+import type { MemorySize } from "../../../store/kv/room/store-memory.ts";
 
 export interface QuotaSyncSetup {
   readonly self: NodeId;

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 
 /** Stops a node whose data cannot be used any more. Starting it again replaces the data. */
 export class RejoinRequired extends EngineError {

@@ -1,15 +1,11 @@
-import {
-  EngineError,
-  type Logger,
-  type MembershipChange,
-  type NodeId,
-  type NodeStatus,
-  nodeId,
-  type RaftStatus,
-} from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { decodeSystemCommand, type ExpectedMember } from "../driver/membership/system-command.js";
-import { SilentVoters } from "./silent-voters.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type NodeId, nodeId } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { MembershipChange, NodeStatus } from "../../../raft/entry.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import { decodeSystemCommand, type ExpectedMember } from "../driver/membership/system-command.ts";
+import { SilentVoters } from "./silent-voters.ts";
 
 interface Arranged {
   readonly voters: readonly number[];

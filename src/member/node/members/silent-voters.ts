@@ -1,15 +1,13 @@
-import {
-  type Clock,
-  isEngineError,
-  type Logger,
-  type Member,
-  type MembershipChange,
-  type NodeId,
-  type RaftStatus,
-} from "@d-engine/core";
-import { type ExpectedMember, encodeSystemCommand } from "../driver/membership/system-command.js";
-import { EXPECTED_MEMBER_LEVEL, type FeatureGate } from "../kv-node/feature-gate.js";
-import type { FailureDetector } from "./failure-detector.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { MembershipChange } from "../../../raft/entry.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import { type ExpectedMember, encodeSystemCommand } from "../driver/membership/system-command.ts";
+import { EXPECTED_MEMBER_LEVEL, type FeatureGate } from "../kv-node/feature-gate.ts";
+import type { FailureDetector } from "./failure-detector.ts";
 
 export interface SilentVotersSetup {
   readonly self: NodeId;

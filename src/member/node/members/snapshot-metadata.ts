@@ -1,5 +1,5 @@
-import type { SnapshotLabel } from "@d-engine/core";
-import { create, storage } from "@d-engine/proto";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { create, storage } from "../../../wire/proto/index.ts";
 
 /** Converts a snapshot label to its wire form. A transfer also passes its chunk size. */
 export function snapshotMetadata(

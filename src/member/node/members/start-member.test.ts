@@ -1,28 +1,28 @@
 import { crc32 } from "node:zlib";
+import { describe, expect, it } from "vitest";
 import {
   type BatchId,
-  type Entry,
   LOG_ORIGIN,
   type LogIndex,
   type NodeId,
-  type NodeIdentity,
   nodeId,
-  resolveRaftOptions,
-  silentLogger,
   type Term,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { describe, expect, it } from "vitest";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import { encodeSystemCommand, type Place } from "../driver/membership/system-command.js";
-import { DRIVER_DEFAULTS } from "../driver/options.js";
-import { ManualStorage } from "../driver/testing/manual-storage.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { VirtualNetwork } from "../driver/testing/virtual-network.js";
-import { kvStamps } from "../kv-node/kv-stamps.js";
-import { formerReason } from "./handshake.js";
-import { PeerAdmission } from "./peer-admission.js";
-import { startMember } from "./start-member.js";
+} from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { resolveRaftOptions } from "../../../raft/options.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import { encodeSystemCommand, type Place } from "../driver/membership/system-command.ts";
+import { DRIVER_DEFAULTS } from "../driver/options.ts";
+import { ManualStorage } from "../driver/testing/manual-storage.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { VirtualNetwork } from "../driver/testing/virtual-network.ts";
+import { kvStamps } from "../kv-node/kv-stamps.ts";
+import { formerReason } from "./handshake.ts";
+import { PeerAdmission } from "./peer-admission.ts";
+import { startMember } from "./start-member.ts";
 
 const [one, two] = [nodeId(1), nodeId(2)];
 

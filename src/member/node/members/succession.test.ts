@@ -1,9 +1,11 @@
-import type { LogIndex, MembershipConfiguration, NodeId, NodeStatus, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { LeaderTracker } from "../driver/leadership/leader-tracker.js";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { FailureDetector } from "./failure-detector.js";
-import { Succession } from "./succession.js";
+import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import type { NodeStatus } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { LeaderTracker } from "../driver/leadership/leader-tracker.ts";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { FailureDetector } from "./failure-detector.ts";
+import { Succession } from "./succession.ts";
 
 const [self, lost] = [1 as NodeId, 2 as NodeId];
 

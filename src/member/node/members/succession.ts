@@ -1,6 +1,7 @@
-import { EngineError, type NodeId } from "@d-engine/core";
-import type { LocalNodeStatus } from "../kv-node/local-node.js";
-import type { FailureDetector } from "./failure-detector.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { LocalNodeStatus } from "../kv-node/local-node.ts";
+import type { FailureDetector } from "./failure-detector.ts";
 
 export interface SuccessionSetup {
   readonly self: NodeId;

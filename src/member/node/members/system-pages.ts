@@ -1,5 +1,5 @@
-import type { StateRestoration, StateSnapshot } from "@d-engine/core";
-import type { PagedState } from "@d-engine/core/internal";
+import type { PagedState } from "../../../raft/ports/page-store.ts";
+import type { StateRestoration, StateSnapshot } from "../../../raft/ports/state-machine.ts";
 
 /** Returns a paged state whose checkpoints also hold the system records, as its snapshots do. */
 export function withSystemRecords(

@@ -1,28 +1,21 @@
-import {
-  bytesToUtf8,
-  CodecError,
-  newerVersion,
-  Reader,
-  refuseUnknownField,
-  Writer,
-} from "@d-engine/codec";
-import {
-  EngineError,
-  type LogIndex,
-  type NodeId,
-  SNAPSHOT_NAMESPACE,
-  type SnapshotRecord,
-} from "@d-engine/core";
-import { create, systemSnapshot, toBinary } from "@d-engine/proto";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { newerVersion, refuseUnknownField } from "../../../wire/codec/unknown-field.ts";
+import { bytesToUtf8 } from "../../../wire/codec/utf8.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { create, systemSnapshot, toBinary } from "../../../wire/proto/index.ts";
 import {
   type Alarm,
   fromHex,
   type Place,
   placeOf,
   toHex,
-} from "../driver/membership/system-command.js";
-import type { InstanceRegistry } from "./instance-registry.js";
-import type { Reservation } from "./member-reservations.js";
+} from "../driver/membership/system-command.ts";
+import type { InstanceRegistry } from "./instance-registry.ts";
+import type { Reservation } from "./member-reservations.ts";
 
 /**
  * A system record in a snapshot. The key is the namespace, a kind byte and, except for the level

@@ -1,25 +1,24 @@
-import { CodecError, encodePut, Slab } from "@d-engine/codec";
-import {
-  isEngineError,
-  type LogIndex,
-  type MembershipConfiguration,
-  type NodeId,
-  nodeId,
-  type SnapshotRecord,
-  type StateMachine,
-  type StateSnapshot,
-  type Term,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { describeStateMachine } from "@d-engine/kv/testing";
-import { create, systemSnapshot, toBinary } from "@d-engine/proto";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { encodeSystemCommand, wrapOpaque } from "../driver/membership/system-command.js";
-import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
-import { REMOVALS_MAX } from "./instance-registry.js";
-import { readSystemRecord } from "./system-records.js";
-import { SystemStateMachine } from "./system-state-machine.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { type LogIndex, type NodeId, nodeId, type Term } from "../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type {
+  SnapshotRecord,
+  StateMachine,
+  StateSnapshot,
+} from "../../../raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { describeStateMachine } from "../../../store/kv/testing/describe-state-machine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { create, systemSnapshot, toBinary } from "../../../wire/proto/index.ts";
+import { encodeSystemCommand, wrapOpaque } from "../driver/membership/system-command.ts";
+import { FEATURE_LEVEL } from "../kv-node/feature-gate.ts";
+import { REMOVALS_MAX } from "./instance-registry.ts";
+import { readSystemRecord } from "./system-records.ts";
+import { SystemStateMachine } from "./system-state-machine.ts";
 
 type Machine = SystemStateMachine<unknown>;
 

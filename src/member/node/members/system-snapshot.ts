@@ -1,17 +1,17 @@
-import { newerVersion } from "@d-engine/codec";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { ChangedPages } from "../../../raft/ports/page-store.ts";
 import {
-  EngineError,
-  type LogIndex,
   SNAPSHOT_NAMESPACE,
   type SnapshotRecord,
   type StateRestoration,
   type StateSnapshot,
-} from "@d-engine/core";
-import type { ChangedPages } from "@d-engine/core/internal";
-import { placeOf } from "../driver/membership/system-command.js";
-import { checkLevel } from "./feature-levels.js";
-import { InstanceRegistry, REMOVALS_MAX } from "./instance-registry.js";
-import { readAlarmRecord, readSystemRecord, systemRecords } from "./system-records.js";
+} from "../../../raft/ports/state-machine.ts";
+import { newerVersion } from "../../../wire/codec/unknown-field.ts";
+import { placeOf } from "../driver/membership/system-command.ts";
+import { checkLevel } from "./feature-levels.ts";
+import { InstanceRegistry, REMOVALS_MAX } from "./instance-registry.ts";
+import { readAlarmRecord, readSystemRecord, systemRecords } from "./system-records.ts";
 
 /** A snapshot of the system records, followed by the inner state machine's records unchanged. */
 export class SystemSnapshot implements StateSnapshot {

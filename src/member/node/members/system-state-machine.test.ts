@@ -1,14 +1,17 @@
-import { encodeDelete, encodePut, Slab } from "@d-engine/codec";
-import { type LogIndex, nodeId, type StateMachine } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { client, create, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
+import { type LogIndex, nodeId } from "../../../base/ids.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeDelete } from "../../../wire/codec/write-command-encoder.ts";
+import { client, create, toBinary } from "../../../wire/proto/index.ts";
 import {
   decodeSystemCommand,
   encodeSystemCommand,
   isSystemCommand,
-} from "../driver/membership/system-command.js";
-import { SystemStateMachine } from "./system-state-machine.js";
+} from "../driver/membership/system-command.ts";
+import { SystemStateMachine } from "./system-state-machine.ts";
 
 /** A state machine that counts the commands it applies. */
 class Counting implements StateMachine<number> {

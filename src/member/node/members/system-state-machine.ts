@@ -1,14 +1,13 @@
-import {
-  assertNever,
-  EngineError,
-  type LogIndex,
-  type MembershipConfiguration,
-  type NodeId,
-  type StateMachine,
-  type StateRestoration,
-  type StateSnapshot,
-} from "@d-engine/core";
-import type { PagedState } from "@d-engine/core/internal";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { PagedState } from "../../../raft/ports/page-store.ts";
+import type {
+  StateMachine,
+  StateRestoration,
+  StateSnapshot,
+} from "../../../raft/ports/state-machine.ts";
 import {
   type Alarm,
   decodeSystemCommand,
@@ -20,12 +19,12 @@ import {
   type ReservedPromotion,
   type SystemCommand,
   unwrapOpaque,
-} from "../driver/membership/system-command.js";
-import { withAlarmChange } from "../kv-node/raised-alarms.js";
-import { checkLevel } from "./feature-levels.js";
-import { InstanceRegistry } from "./instance-registry.js";
-import { withSystemRecords } from "./system-pages.js";
-import { SystemRestoration, SystemSnapshot } from "./system-snapshot.js";
+} from "../driver/membership/system-command.ts";
+import { withAlarmChange } from "../kv-node/raised-alarms.ts";
+import { checkLevel } from "./feature-levels.ts";
+import { InstanceRegistry } from "./instance-registry.ts";
+import { withSystemRecords } from "./system-pages.ts";
+import { SystemRestoration, SystemSnapshot } from "./system-snapshot.ts";
 
 /**
  * Wraps the user's state machine with the cluster's own replicated state. Intercepts system

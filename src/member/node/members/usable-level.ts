@@ -1,5 +1,6 @@
-import type { Clock, EngineError } from "@d-engine/core";
-import { FEATURE_LEVEL } from "../kv-node/feature-gate.js";
+import type { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { FEATURE_LEVEL } from "../kv-node/feature-gate.ts";
 
 /** Refuses a level that a process which may take over this node's directory does not support. */
 export type LevelObjection = (level: number) => EngineError | undefined;

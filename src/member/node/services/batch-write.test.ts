@@ -1,8 +1,8 @@
-import { Slab } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { expect, it } from "vitest";
-import { isBatch, transactionOf } from "./batch-write.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { isBatch, transactionOf } from "./batch-write.ts";
 
 function field(number: number, ...parts: (string | Buffer)[]): Buffer {
   const body = Buffer.concat(parts.map((part) => Buffer.from(part)));

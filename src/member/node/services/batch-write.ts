@@ -6,17 +6,16 @@
  *
  * It enters the log as a transaction, which members of every version can apply.
  */
-import {
-  CodecError,
-  decodeWriteCommand,
-  encodeKvWrite,
-  keyToString,
-  REQUEST_FIELDS_MAX,
-  Reader,
-  type Slab,
-  type TxnOperation,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
+
+import { EngineError } from "../../../base/errors.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { TxnOperation } from "../../../wire/codec/kv-command.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { REQUEST_FIELDS_MAX } from "../../../wire/codec/request-limits.ts";
+import type { Slab } from "../../../wire/codec/slab.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
 
 const batchTag = 0x22;
 const operationTag = 0x0a;

@@ -1,7 +1,7 @@
-import { WIRE_ERRORS } from "@d-engine/client/internal";
-import { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
-import { client, create, toBinary, error as wire } from "@d-engine/proto";
-import type { Answer } from "../streams/served-call.js";
+import { ENGINE_ERRORS, EngineError, isEngineError } from "../../../base/errors.ts";
+import { WIRE_ERRORS } from "../../../client/protocol/wire-errors.ts";
+import { client, create, toBinary, error as wire } from "../../../wire/proto/index.ts";
+import type { Answer } from "../streams/served-call.ts";
 
 /**
  * Encodes an error as a `ClientResponse`. Rethrows errors that must be sent as a gRPC status: bugs,

@@ -1,6 +1,8 @@
-import type { Member, NodeId, NodeStatus } from "@d-engine/core";
-import { cluster, common, create } from "@d-engine/proto";
-import type { LocalNodeStatus } from "../kv-node/local-node.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { NodeStatus } from "../../../raft/entry.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import { cluster, common, create } from "../../../wire/proto/index.ts";
+import type { LocalNodeStatus } from "../kv-node/local-node.ts";
 
 /**
  * Returns the address at which clients can reach this node. It comes from the listener, because the

@@ -1,10 +1,10 @@
-import { CLUSTER_HEADER } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { cluster, create, toBinary } from "@d-engine/proto";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import type { ServeUnary } from "../streams/served-call.js";
-import { addressOf, type OwnAddress, usableLeader } from "./cluster-view.js";
+import { EngineError } from "../../../base/errors.ts";
+import { CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
+import { cluster, create, toBinary } from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
+import { addressOf, type OwnAddress, usableLeader } from "./cluster-view.ts";
 
 /** Returns the leader, or fails with UNAVAILABLE if no ready leader is known. */
 export function discoverLeader(node: LocalNode, ownAddress: OwnAddress): ServeUnary {

@@ -1,8 +1,8 @@
-import { cluster, toBinary } from "@d-engine/proto";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import type { ServeUnary } from "../streams/served-call.js";
-import { clusterMembership, type OwnAddress } from "./cluster-view.js";
+import { cluster, toBinary } from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
+import { clusterMembership, type OwnAddress } from "./cluster-view.ts";
 
 /** Serves a client's first request. Any node responds from its local state. */
 export function getClusterMetadata(node: LocalNode, ownAddress: OwnAddress): ServeUnary {

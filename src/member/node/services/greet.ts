@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
-import { peer } from "@d-engine/proto";
-import type { ClusterBootstrap } from "../members/cluster-bootstrap.js";
-import { encodeGreeting, introductionOf } from "../members/introduction.js";
-import type { PeerProof, Proven } from "../members/peer-proof.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import type { ServeUnary } from "../streams/served-call.js";
+import { EngineError } from "../../../base/errors.ts";
+import { peer } from "../../../wire/proto/index.ts";
+import type { ClusterBootstrap } from "../members/cluster-bootstrap.ts";
+import { encodeGreeting, introductionOf } from "../members/introduction.ts";
+import type { PeerProof, Proven } from "../members/peer-proof.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
 
 /** Serves the bootstrap handshake, which reports what this node knows about the calling node. */
 export function greet(

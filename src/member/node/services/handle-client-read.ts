@@ -1,11 +1,12 @@
-import { encodeReadSuccess, Slab } from "@d-engine/codec";
-import { client } from "@d-engine/proto";
-import { AnswerBytes } from "../kv-node/answer-bytes.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { consistencyOf, decodeRequest, tooManyKeys } from "../streams/decode-request.js";
-import type { StreamLimits } from "../streams/limits.js";
-import type { ServeUnary } from "../streams/served-call.js";
-import { errorAnswer } from "./client-response.js";
+import { encodeReadSuccess } from "../../../wire/codec/client-success-encoder.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { client } from "../../../wire/proto/index.ts";
+import { AnswerBytes } from "../kv-node/answer-bytes.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { consistencyOf, decodeRequest, tooManyKeys } from "../streams/decode-request.ts";
+import type { StreamLimits } from "../streams/limits.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
+import { errorAnswer } from "./client-response.ts";
 
 /**
  * Reads keys at one revision. Missing keys are omitted from `read_data`, but the field itself is

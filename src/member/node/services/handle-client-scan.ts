@@ -1,9 +1,9 @@
-import { client, create, toBinary } from "@d-engine/proto";
-import { AnswerBytes } from "../kv-node/answer-bytes.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { consistencyOf, decodeRequest } from "../streams/decode-request.js";
-import type { StreamLimits } from "../streams/limits.js";
-import type { ServeUnary } from "../streams/served-call.js";
+import { client, create, toBinary } from "../../../wire/proto/index.ts";
+import { AnswerBytes } from "../kv-node/answer-bytes.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { consistencyOf, decodeRequest } from "../streams/decode-request.ts";
+import type { StreamLimits } from "../streams/limits.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
 
 /** Reads all keys under a prefix at one revision. Errors are sent as a gRPC status. */
 export function handleClientScan(node: LocalNode, limits: StreamLimits): ServeUnary {

@@ -1,8 +1,8 @@
-import { Cancellation } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { MapNode, sharedState } from "../../../server/test/map-node.js";
-import { ANONYMOUS } from "../kv-node/caller.js";
-import { handleClientWrite } from "./handle-client-write.js";
+import { MapNode, sharedState } from "../../../../test/server/map-node.ts";
+import { Cancellation } from "../../../base/timing/cancellation.ts";
+import { ANONYMOUS } from "../kv-node/caller.ts";
+import { handleClientWrite } from "./handle-client-write.ts";
 
 const put = () => Buffer.from("12080a060a016b120176", "hex");
 const context = {

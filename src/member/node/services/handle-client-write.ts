@@ -1,11 +1,13 @@
-import { encodeCommandResult, encodeWriteSuccess, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { commandOfWriteRequest } from "../streams/decode-request.js";
-import { REMOTE_WAIT_MS } from "../streams/limits.js";
-import type { ServeUnary } from "../streams/served-call.js";
-import { isBatch, transactionOf } from "./batch-write.js";
-import { errorAnswer } from "./client-response.js";
+import { EngineError } from "../../../base/errors.ts";
+import { encodeWriteSuccess } from "../../../wire/codec/client-success-encoder.ts";
+import { encodeCommandResult } from "../../../wire/codec/kv-result-encoder.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { commandOfWriteRequest } from "../streams/decode-request.ts";
+import { REMOTE_WAIT_MS } from "../streams/limits.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
+import { isBatch, transactionOf } from "./batch-write.ts";
+import { errorAnswer } from "./client-response.ts";
 
 /**
  * Executes one write without decoding the command. The leader's state machine validates it before

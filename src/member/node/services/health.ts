@@ -1,5 +1,5 @@
-import { CLUSTER_HEADER } from "@d-engine/client/internal";
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
 import {
   admin,
   auth,
@@ -14,11 +14,11 @@ import {
   session,
   storage,
   toBinary,
-} from "@d-engine/proto";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import { afterRequest, sendBounded } from "../streams/one-request.js";
-import { type ServeStream, type ServeUnary, StatusError } from "../streams/served-call.js";
+} from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import { afterRequest, sendBounded } from "../streams/one-request.ts";
+import { type ServeStream, type ServeUnary, StatusError } from "../streams/served-call.ts";
 
 type ServingStatus = health.HealthCheckResponse_ServingStatus;
 const ServingStatus = health.HealthCheckResponse_ServingStatus;

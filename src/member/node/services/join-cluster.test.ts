@@ -1,11 +1,12 @@
-import { EngineError, type LogIndex, type NodeId } from "@d-engine/core";
-import { cluster, create, type MessageInitShape, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import { MapNode, type SharedState, sharedState } from "../../../server/test/map-node.js";
-import { ANONYMOUS } from "../kv-node/caller.js";
-import type { PeerProof } from "../members/peer-proof.js";
-import { type InstanceRecords, joinCluster, NO_RECORDS } from "./join-cluster.js";
+import { MapNode, type SharedState, sharedState } from "../../../../test/server/map-node.ts";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import { cluster, create, type MessageInitShape, toBinary } from "../../../wire/proto/index.ts";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import { ANONYMOUS } from "../kv-node/caller.ts";
+import type { PeerProof } from "../members/peer-proof.ts";
+import { type InstanceRecords, joinCluster, NO_RECORDS } from "./join-cluster.ts";
 
 /** A fake cluster secret that checks a plain password. */
 const secret: PeerProof = {

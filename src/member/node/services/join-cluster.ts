@@ -1,23 +1,19 @@
-import {
-  EngineError,
-  type LogIndex,
-  type Member,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeStatus,
-  nodeId,
-  type SnapshotLabel,
-} from "@d-engine/core";
-import { cluster, common, create, toBinary } from "@d-engine/proto";
-import { parseHostPort, type ReceivedHeaders } from "@d-engine/rpc";
-import { isPlaceholderAddress } from "../driver/membership/member-addresses.js";
-import type { LocalNode, LocalNodeStatus } from "../kv-node/local-node.js";
-import { shortInstanceId } from "../members/instance-mask.js";
-import type { PeerProof } from "../members/peer-proof.js";
-import { snapshotMetadata } from "../members/snapshot-metadata.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import type { ServeUnary } from "../streams/served-call.js";
-import { bootstrapMembership, clusterMembership, type OwnAddress } from "./cluster-view.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type LogIndex, type NodeId, nodeId } from "../../../base/ids.ts";
+import type { NodeStatus } from "../../../raft/entry.ts";
+import type { Member, MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { cluster, common, create, toBinary } from "../../../wire/proto/index.ts";
+import type { ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import { isPlaceholderAddress } from "../driver/membership/member-addresses.ts";
+import type { LocalNode, LocalNodeStatus } from "../kv-node/local-node.ts";
+import { shortInstanceId } from "../members/instance-mask.ts";
+import type { PeerProof } from "../members/peer-proof.ts";
+import { snapshotMetadata } from "../members/snapshot-metadata.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
+import { bootstrapMembership, clusterMembership, type OwnAddress } from "./cluster-view.ts";
 
 /** The replicated record of which instance (data directory) owns each node id. */
 export interface InstanceRecords {

@@ -1,38 +1,39 @@
-import type { Clock, SnapshotLabel } from "@d-engine/core";
-import { client, cluster, health, kvService, peer, session } from "@d-engine/proto";
-import type { AdminNode } from "../kv-node/admin-node.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import type { ClusterBootstrap } from "../members/cluster-bootstrap.js";
-import type { PeerProof } from "../members/peer-proof.js";
-import { callerFirst } from "../streams/caller-first.js";
-import type { StreamLimits } from "../streams/limits.js";
-import { OpenCalls } from "../streams/open-calls.js";
-import { serveOperations } from "../streams/operations/operation-stream.js";
-import { ofCluster } from "../streams/own-cluster.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { client, cluster, health, kvService, peer, session } from "../../../wire/proto/index.ts";
+import type { AdminNode } from "../kv-node/admin-node.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import type { ClusterBootstrap } from "../members/cluster-bootstrap.ts";
+import type { PeerProof } from "../members/peer-proof.ts";
+import { callerFirst } from "../streams/caller-first.ts";
+import type { StreamLimits } from "../streams/limits.ts";
+import { OpenCalls } from "../streams/open-calls.ts";
+import { serveOperations } from "../streams/operations/operation-stream.ts";
+import { ofCluster } from "../streams/own-cluster.ts";
 import type {
   BugListener,
   ServedService,
   ServeStream,
   ServeUnary,
-} from "../streams/served-call.js";
-import { StreamTurns } from "../streams/stream-turns.js";
-import { UnreadAnswers } from "../streams/unread-answers.js";
-import { contractWatch } from "../streams/watch/contract-watch.js";
-import { WatchQuota } from "../streams/watch/watch-quota.js";
-import { kvWatch, type WatchSetup } from "../streams/watch/watch-stream.js";
-import type { OwnAddress } from "./cluster-view.js";
-import { discoverLeader } from "./discover-leader.js";
-import { getClusterMetadata } from "./get-cluster-metadata.js";
-import { greet } from "./greet.js";
-import { handleClientRead } from "./handle-client-read.js";
-import { handleClientScan } from "./handle-client-scan.js";
-import { handleClientWrite } from "./handle-client-write.js";
-import { healthCheck, healthWatch } from "./health.js";
-import { type InstanceRecords, joinCluster, NO_RECORDS } from "./join-cluster.js";
-import { query } from "./query.js";
-import { unimplemented } from "./unimplemented.js";
-import { updateClusterConf } from "./update-cluster-conf.js";
-import { watchMembership } from "./watch-membership.js";
+} from "../streams/served-call.ts";
+import { StreamTurns } from "../streams/stream-turns.ts";
+import { UnreadAnswers } from "../streams/unread-answers.ts";
+import { contractWatch } from "../streams/watch/contract-watch.ts";
+import { WatchQuota } from "../streams/watch/watch-quota.ts";
+import { kvWatch, type WatchSetup } from "../streams/watch/watch-stream.ts";
+import type { OwnAddress } from "./cluster-view.ts";
+import { discoverLeader } from "./discover-leader.ts";
+import { getClusterMetadata } from "./get-cluster-metadata.ts";
+import { greet } from "./greet.ts";
+import { handleClientRead } from "./handle-client-read.ts";
+import { handleClientScan } from "./handle-client-scan.ts";
+import { handleClientWrite } from "./handle-client-write.ts";
+import { healthCheck, healthWatch } from "./health.ts";
+import { type InstanceRecords, joinCluster, NO_RECORDS } from "./join-cluster.ts";
+import { query } from "./query.ts";
+import { unimplemented } from "./unimplemented.ts";
+import { updateClusterConf } from "./update-cluster-conf.ts";
+import { watchMembership } from "./watch-membership.ts";
 
 export interface MemberServicesSetup {
   readonly node: LocalNode;

@@ -1,10 +1,10 @@
-import { encodeKvQueryResult } from "@d-engine/codec";
-import { kvService } from "@d-engine/proto";
-import { queryAnswerBytes } from "../kv-node/answer-bytes.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { bytesOfField, consistencyOf, decodeRequest, queryOf } from "../streams/decode-request.js";
-import { REMOTE_WAIT_MS } from "../streams/limits.js";
-import type { ServeUnary } from "../streams/served-call.js";
+import { encodeKvQueryResult } from "../../../wire/codec/kv-query-result-encoder.ts";
+import { kvService } from "../../../wire/proto/index.ts";
+import { queryAnswerBytes } from "../kv-node/answer-bytes.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { bytesOfField, consistencyOf, decodeRequest, queryOf } from "../streams/decode-request.ts";
+import { REMOTE_WAIT_MS } from "../streams/limits.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
 
 /** Serves one query. `QueryResult` has no error field; see `ServeUnary`. */
 export function query(node: LocalNode): ServeUnary {

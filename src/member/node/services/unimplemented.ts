@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 
 /** Returns a handler for a method that the protocol defines but this version does not implement. */
 export function unimplemented(method: string): () => never {

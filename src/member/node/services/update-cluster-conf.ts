@@ -1,21 +1,13 @@
-import { sessionNumberOf } from "@d-engine/client/internal";
-import {
-  EngineError,
-  type EngineErrorCode,
-  isEngineError,
-  type LogIndex,
-  logIndex,
-  type MembershipChange,
-  type NodeId,
-  type NodeStatus,
-  nodeId,
-} from "@d-engine/core";
-import { cluster, common, create, toBinary } from "@d-engine/proto";
-import { parseHostPort } from "@d-engine/rpc";
-import type { AdminNode } from "../kv-node/admin-node.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import type { ServeUnary } from "../streams/served-call.js";
+import { EngineError, type EngineErrorCode, isEngineError } from "../../../base/errors.ts";
+import { type LogIndex, logIndex, type NodeId, nodeId } from "../../../base/ids.ts";
+import { sessionNumberOf } from "../../../client/protocol/wire-errors.ts";
+import type { MembershipChange, NodeStatus } from "../../../raft/entry.ts";
+import { cluster, common, create, toBinary } from "../../../wire/proto/index.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import type { AdminNode } from "../kv-node/admin-node.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import type { ServeUnary } from "../streams/served-call.ts";
 
 /**
  * Changes the membership. Only the leader serves this call. A rejected change returns a response

@@ -1,10 +1,10 @@
-import type { MembershipConfiguration } from "@d-engine/core";
-import { client, create, toBinary } from "@d-engine/proto";
-import type { LocalNode } from "../kv-node/local-node.js";
-import { membershipSnapshotOf } from "../kv-node/membership-source.js";
-import { decodeRequest } from "../streams/decode-request.js";
-import { afterRequest, sendBounded } from "../streams/one-request.js";
-import type { ServeStream } from "../streams/served-call.js";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import { client, create, toBinary } from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import { membershipSnapshotOf } from "../kv-node/membership-source.ts";
+import { decodeRequest } from "../streams/decode-request.ts";
+import { afterRequest, sendBounded } from "../streams/one-request.ts";
+import type { ServeStream } from "../streams/served-call.ts";
 
 /** Streams the committed membership, then each change in order. Works in any role. */
 export function watchMembership({ membership, auth }: LocalNode): ServeStream {

@@ -1,8 +1,13 @@
-import { CODE_TRAILER, LEADER_TRAILER, RETRY_AFTER_TRAILER } from "@d-engine/client/internal";
-import { EngineError, nodeId } from "@d-engine/core";
-import { CALL_STATUS } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
-import { endOf } from "./call-end.js";
+import { EngineError } from "../../../base/errors.ts";
+import { nodeId } from "../../../base/ids.ts";
+import {
+  CODE_TRAILER,
+  LEADER_TRAILER,
+  RETRY_AFTER_TRAILER,
+} from "../../../client/protocol/wire-errors.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import { endOf } from "./call-end.ts";
 
 describe("endOf", () => {
   it("adds the OUTCOME_UNKNOWN code trailer only for services that are not part of the upstream API", () => {

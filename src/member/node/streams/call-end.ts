@@ -1,3 +1,4 @@
+import { type EngineError, isEngineError, type LeaderHint } from "../../../base/errors.ts";
 import {
   CODE_TRAILER,
   formatLeaderTrailer,
@@ -5,10 +6,10 @@ import {
   RETRY_AFTER_TRAILER,
   sessionNumberOf,
   WIRE_ERRORS,
-} from "@d-engine/client/internal";
-import { type EngineError, isEngineError, type LeaderHint } from "@d-engine/core";
-import { CALL_STATUS, type CallHeaders } from "@d-engine/rpc";
-import { StatusError } from "./served-call.js";
+} from "../../../client/protocol/wire-errors.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallHeaders } from "../../../wire/rpc/call-types.ts";
+import { StatusError } from "./served-call.ts";
 
 /** The status and trailers that end a call. */
 export interface ServedEnd {

@@ -1,4 +1,4 @@
-import type { Answer, ServedCall, ServedStream, UnaryRequest } from "./served-call.js";
+import type { Answer, ServedCall, ServedStream, UnaryRequest } from "./served-call.ts";
 
 /** Marks a call that another member has forwarded, so that it is not forwarded again. */
 export const PASSED_HEADER = "x-d-engine-passed";

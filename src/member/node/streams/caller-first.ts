@@ -1,8 +1,8 @@
-import { isEngineError } from "@d-engine/core";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import type { Caller } from "../kv-node/caller.js";
-import type { LocalNode } from "../kv-node/local-node.js";
-import type { ServeUnary } from "./served-call.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import type { Caller } from "../kv-node/caller.ts";
+import type { LocalNode } from "../kv-node/local-node.ts";
+import type { ServeUnary } from "./served-call.ts";
 
 type Node = Pick<LocalNode, "auth" | "read" | "status">;
 

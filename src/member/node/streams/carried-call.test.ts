@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import type { ServeStream } from "./served-call.js";
-import { RecordedCall } from "./testing/recorded-call.js";
+import type { ServeStream } from "./served-call.ts";
+import { RecordedCall } from "./testing/recorded-call.ts";
 
 let call: RecordedCall;
 let delivered: string[];

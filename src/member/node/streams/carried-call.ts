@@ -1,6 +1,6 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
-import type { Caller } from "../kv-node/caller.js";
-import type { ServedCall, ServedStream, ServeStream } from "./served-call.js";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { Caller } from "../kv-node/caller.ts";
+import type { ServedCall, ServedStream, ServeStream } from "./served-call.ts";
 
 /**
  * Transport-independent lifecycle of a served call. A handler error ends the call, and nothing is

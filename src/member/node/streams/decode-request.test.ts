@@ -1,8 +1,8 @@
-import * as proto from "@d-engine/proto";
-import * as etcd from "@d-engine/proto/etcd";
 import { describe, expect, it } from "vitest";
 import { binaryShapes, field, filled } from "../../../../tools/faults/costly-requests/shapes.mjs";
-import { bytesOfField, decodeLastingRequest, decodeRequest, queryOf } from "./decode-request.js";
+import * as etcd from "../../../wire/proto/etcd.ts";
+import * as proto from "../../../wire/proto/index.ts";
+import { bytesOfField, decodeLastingRequest, decodeRequest, queryOf } from "./decode-request.ts";
 
 const methods = [etcd, ...Object.values(proto)]
   .flatMap((file): unknown[] => Object.values(file))

@@ -1,16 +1,19 @@
 import { WireType } from "@bufbuild/protobuf/wire";
-import type { Consistency } from "@d-engine/client";
+import { EngineError } from "../../../base/errors.ts";
+import type { Consistency } from "../../../client/api/client-types.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import type { KvQuery } from "../../../wire/codec/kv-command.ts";
+import { decodeKvQuery } from "../../../wire/codec/kv-query-decoder.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { LimitError, REQUEST_FIELDS_MAX } from "../../../wire/codec/request-limits.ts";
 import {
-  CodecError,
-  decodeKvQuery,
-  type KvQuery,
-  LimitError,
-  REQUEST_FIELDS_MAX,
-  Reader,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { client, type DescMessage, fromBinary, type MessageShape, toBinary } from "@d-engine/proto";
-import { LIST_ITEMS, REQUEST_DEPTH_MAX, scanRequest } from "./scan-request.js";
+  client,
+  type DescMessage,
+  fromBinary,
+  type MessageShape,
+  toBinary,
+} from "../../../wire/proto/index.ts";
+import { LIST_ITEMS, REQUEST_DEPTH_MAX, scanRequest } from "./scan-request.ts";
 
 /** Limits the total number of list items in a request. */
 export interface ListLimit {

@@ -1,5 +1,5 @@
-import type { ReceivedHeaders } from "@d-engine/rpc";
-import type { ServedRequest } from "./served-call.js";
+import type { ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { ServedRequest } from "./served-call.ts";
 
 /** A request body that may still be arriving. */
 export interface HttpInput {

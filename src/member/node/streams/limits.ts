@@ -1,4 +1,4 @@
-import { CONNECT_DEFAULTS } from "@d-engine/client";
+import { CONNECT_DEFAULTS } from "../../../client/connections/connect-options.ts";
 
 /** Limits on requests and open streams. The driver limits pending reads and writes separately. */
 export interface StreamLimits {

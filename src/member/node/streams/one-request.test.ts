@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { afterRequest, sendBounded } from "./one-request.js";
-import { RecordedCall } from "./testing/recorded-call.js";
+import { afterRequest, sendBounded } from "./one-request.ts";
+import { RecordedCall } from "./testing/recorded-call.ts";
 
 const request = Buffer.from("request");
 let call: RecordedCall;

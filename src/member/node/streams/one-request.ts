@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import { type ServedCall, type ServeStream, StatusError } from "./served-call.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type ServedCall, type ServeStream, StatusError } from "./served-call.ts";
 
 /**
  * Serves a server-streaming call. `open` handles its single request and returns a cleanup function.

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { OpenCalls } from "./open-calls.js";
-import type { ServedStream } from "./served-call.js";
-import { RecordedCall } from "./testing/recorded-call.js";
+import { OpenCalls } from "./open-calls.ts";
+import type { ServedStream } from "./served-call.ts";
+import { RecordedCall } from "./testing/recorded-call.ts";
 
 let calls: OpenCalls;
 beforeEach(() => {

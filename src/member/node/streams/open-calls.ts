@@ -1,11 +1,11 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 import type {
   ServedCall,
   ServedStream,
   ServeStream,
   ServeUnary,
   UnaryRequest,
-} from "./served-call.js";
+} from "./served-call.ts";
 
 export interface OpenCallsLimit {
   readonly max: number;

@@ -1,8 +1,8 @@
-import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
 import { expect, it } from "vitest";
-import { received } from "../../../server/src/peers/testing/received-headers.js";
-import { ofCluster } from "./own-cluster.js";
-import type { ServedService } from "./served-call.js";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
+import { received } from "../../server/peers/testing/received-headers.ts";
+import { ofCluster } from "./own-cluster.ts";
+import type { ServedService } from "./served-call.ts";
 
 it("rejects calls and streams meant for another cluster without running their handlers", () => {
   const done: string[] = [];

@@ -1,5 +1,5 @@
-import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
-import { type ServedRequest, type ServedService, StatusError } from "./served-call.js";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
+import { type ServedRequest, type ServedService, StatusError } from "./served-call.ts";
 
 /**
  * Wraps a service so that calls addressed to a different cluster are rejected before they have any

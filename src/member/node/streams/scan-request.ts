@@ -1,13 +1,13 @@
 import { ScalarType } from "@bufbuild/protobuf";
 import { WireType } from "@bufbuild/protobuf/wire";
+import { TXN_DEPTH_BOUND } from "../../../wire/codec/kv-txn-depth.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
 import {
   ITEM_FIELDS_MAX,
   LimitError,
   REQUEST_FIELDS_MAX,
-  Reader,
-  TXN_DEPTH_BOUND,
-} from "@d-engine/codec";
-import type { DescMessage } from "@d-engine/proto";
+} from "../../../wire/codec/request-limits.ts";
+import type { DescMessage } from "../../../wire/proto/index.ts";
 
 type Field = DescMessage["fields"][number];
 

@@ -1,4 +1,4 @@
-import type { ServedCall } from "./served-call.js";
+import type { ServedCall } from "./served-call.ts";
 
 /**
  * Sends one message made of chunks that many calls can share, so that a large message is in memory

@@ -1,7 +1,9 @@
-import { type CancelSignal, isEngineError, type LeaderHint } from "@d-engine/core";
-import type { DescService } from "@d-engine/proto";
-import type { CallHeaders, CallStatus, ReceivedHeaders } from "@d-engine/rpc";
-import type { Caller } from "../kv-node/caller.js";
+import { isEngineError, type LeaderHint } from "../../../base/errors.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { DescService } from "../../../wire/proto/index.ts";
+import type { CallStatus } from "../../../wire/rpc/call-status.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { Caller } from "../kv-node/caller.ts";
 
 /** The metadata of a call, available before its first message. */
 export interface ServedRequest {

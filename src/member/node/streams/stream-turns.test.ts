@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { StreamTurns } from "./stream-turns.js";
+import { StreamTurns } from "./stream-turns.ts";
 
 it("starts with a small amount of work and doubles it in each event-loop iteration", async () => {
   const turns: (() => void)[] = [];

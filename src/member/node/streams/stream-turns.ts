@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import { Fifo } from "../driver/fifo.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { Fifo } from "../driver/fifo.ts";
 
 /** Maximum steps per slice: about 10 ms of work, at one microsecond per step. */
 const stepsMax = 10_000;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../driver/testing/virtual-clock.js";
-import { type AnswerReader, UnreadAnswers } from "./unread-answers.js";
+import { VirtualClock } from "../driver/testing/virtual-clock.ts";
+import { type AnswerReader, UnreadAnswers } from "./unread-answers.ts";
 
 let clock: VirtualClock;
 let answers: UnreadAnswers;

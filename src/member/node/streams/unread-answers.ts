@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../base/ports/clock.ts";
 
 export interface UnreadAnswersSetup {
   readonly clock: Pick<Clock, "nowMs">;

@@ -1,6 +1,6 @@
-import type { AuthCommand } from "@d-engine/codec";
-import type { DeadlineOptions } from "../driver/request-options.js";
-import type { AuthOptions } from "../kv-node/node-auth.js";
+import type { AuthCommand } from "../../../wire/codec/kv-command.ts";
+import type { DeadlineOptions } from "../driver/request-options.ts";
+import type { AuthOptions } from "../kv-node/node-auth.ts";
 
 /** A change to users or roles, without its secret. */
 export type UsersChange = Omit<AuthCommand, "secret">;

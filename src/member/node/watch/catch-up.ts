@@ -1,11 +1,13 @@
-import { type Clock, countWork } from "@d-engine/core";
-import { DamagedPage } from "@d-engine/core/internal";
-import type { KvEvent, RevisionEvents } from "@d-engine/kv";
-import type { HubWatch } from "./hub-watch.js";
-import { comparisonsPerStep, ListedEvents, type RangeEvents } from "./shared-event-batch.js";
-import type { UnreadEvents } from "./unread-events.js";
-import { WatchIndex } from "./watch-index.js";
-import type { WatchSource } from "./watch-source.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { countWork } from "../../../base/work.ts";
+import { DamagedPage } from "../../../raft/ports/page-store.ts";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import type { RevisionEvents } from "../../../store/kv/history/revision-events.ts";
+import type { HubWatch } from "./hub-watch.ts";
+import { comparisonsPerStep, ListedEvents, type RangeEvents } from "./shared-event-batch.ts";
+import type { UnreadEvents } from "./unread-events.ts";
+import { WatchIndex } from "./watch-index.ts";
+import type { WatchSource } from "./watch-source.ts";
 
 export interface CatchUpSetup {
   readonly source: WatchSource;

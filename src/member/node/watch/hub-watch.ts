@@ -1,16 +1,16 @@
-import { EngineError } from "@d-engine/core";
-import { isUnreadableState } from "../driver/unreadable-state.js";
-import type { LocalWatch, WatchMessage, WatchSpec } from "./local-watch.js";
+import { EngineError } from "../../../base/errors.ts";
+import { isUnreadableState } from "../driver/unreadable-state.ts";
+import type { LocalWatch, WatchMessage, WatchSpec } from "./local-watch.ts";
 import {
   type EventForm,
   NO_DELETE,
   NO_PUT,
   type RangeEvents,
   WITH_PREVIOUS,
-} from "./shared-event-batch.js";
-import type { UnreadEvents } from "./unread-events.js";
-import { type BufferLimits, WatchBuffer } from "./watch-buffer.js";
-import type { WatchSpan } from "./watch-span.js";
+} from "./shared-event-batch.ts";
+import type { UnreadEvents } from "./unread-events.ts";
+import { type BufferLimits, WatchBuffer } from "./watch-buffer.ts";
+import type { WatchSpan } from "./watch-span.ts";
 
 /**
  * - `reading`: is catching up from the history, starting at revision `next`.

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { KeyPresence } from "./key-presence.js";
+import { KeyPresence } from "./key-presence.ts";
 
 describe("KeyPresence", () => {
   it("has no false negatives", async () => {

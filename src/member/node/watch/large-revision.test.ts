@@ -1,8 +1,8 @@
-import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import type { LocalWatch, WatchSpec } from "./local-watch.js";
-import type { Change } from "./testing/event-log.js";
-import { endOf, type HubParts, oneKey, prefixed, startHub, takeAll } from "./testing/watched.js";
+import { workDone, workSince } from "../../../base/work.ts";
+import type { LocalWatch, WatchSpec } from "./local-watch.ts";
+import type { Change } from "./testing/event-log.ts";
+import { endOf, type HubParts, oneKey, prefixed, startHub, takeAll } from "./testing/watched.ts";
 
 const many = 5_000;
 

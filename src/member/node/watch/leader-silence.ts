@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import { LEADER_SILENT_MS } from "../driver/condition/health.js";
+import { EngineError } from "../../../base/errors.ts";
+import { LEADER_SILENT_MS } from "../driver/condition/health.ts";
 
 /**
  * Decides when watchers should move to another node. A node that is partitioned, or was removed

@@ -1,5 +1,5 @@
-import type { KeySpan } from "@d-engine/codec";
-import type { KvEvent } from "@d-engine/kv";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import type { KeySpan } from "../../../wire/codec/kv-command.ts";
 
 /** The keys, start revision and options of a watch. Omitted fields default to 0 or `false`. */
 export interface WatchSpec extends KeySpan {

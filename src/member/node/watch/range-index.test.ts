@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { RangeIndex } from "./range-index.js";
+import { RangeIndex } from "./range-index.ts";
 
 describe("RangeIndex", () => {
   it("matches a linear scan after any sequence of additions and removals", async () => {

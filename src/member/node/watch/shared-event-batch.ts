@@ -1,6 +1,9 @@
-import { countWork, invariant } from "@d-engine/core";
-import type { KvEvent, KvRecord, RevisionEvents } from "@d-engine/kv";
-import { PART_BYTES } from "@d-engine/kv/internal";
+import { invariant } from "../../../base/invariant.ts";
+import { countWork } from "../../../base/work.ts";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import type { RevisionEvents } from "../../../store/kv/history/revision-events.ts";
+import { PART_BYTES } from "../../../store/kv/parts.ts";
+import type { KvRecord } from "../../../store/kv/records/record.ts";
 
 /** Bit flags that select puts, deletes and previous values for a watch. */
 export type EventForm = number;

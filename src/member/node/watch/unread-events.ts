@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import type { SharedEventBatch } from "./shared-event-batch.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { SharedEventBatch } from "./shared-event-batch.ts";
 
 export interface UnreadEventsSetup {
   readonly clock: Clock;

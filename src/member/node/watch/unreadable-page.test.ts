@@ -1,6 +1,6 @@
-import { DamagedPage, PageFailure } from "@d-engine/core/internal";
 import { describe, expect, it, vi } from "vitest";
-import { endOf, oneKey, prefixed, startHub } from "./testing/watched.js";
+import { DamagedPage, PageFailure } from "../../../raft/ports/page-store.ts";
+import { endOf, oneKey, prefixed, startHub } from "./testing/watched.ts";
 
 function failPage(): never {
   throw new PageFailure("DATA_CORRUPTION", "a page is damaged");

@@ -1,6 +1,6 @@
-import type { Clock } from "@d-engine/core";
-import { Fifo } from "../driver/fifo.js";
-import type { HubWatch } from "./hub-watch.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { Fifo } from "../driver/fifo.ts";
+import type { HubWatch } from "./hub-watch.ts";
 
 /**
  * Notifies watch readers asynchronously, so that their code never runs while an entry is being

@@ -1,6 +1,6 @@
-import type { KvEvent } from "@d-engine/kv";
-import { type EventGroup, PREVIOUS_BYTES_MAX } from "./shared-event-batch.js";
-import type { UnreadEvents } from "./unread-events.js";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import { type EventGroup, PREVIOUS_BYTES_MAX } from "./shared-event-batch.ts";
+import type { UnreadEvents } from "./unread-events.ts";
 
 /** The events of one or more whole revisions, oldest first. */
 export interface WatchBatch {

@@ -1,4 +1,4 @@
-import { type EngineError, isEngineError } from "@d-engine/core";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
 
 /**
  * Whether an error affects only one watch, and so is reported in a stream message. Any other error

@@ -1,9 +1,9 @@
-import { type EngineError, isEngineError } from "@d-engine/core";
-import type { KvEvent } from "@d-engine/kv";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { LocalWatch, WatchSpec } from "./local-watch.js";
-import type { Change } from "./testing/event-log.js";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import type { KvEvent } from "../../../store/kv/history/kv-event.ts";
+import type { LocalWatch, WatchSpec } from "./local-watch.ts";
+import type { Change } from "./testing/event-log.ts";
 import {
   between,
   eventText,
@@ -11,7 +11,7 @@ import {
   oneKey,
   prefixed,
   startHub,
-} from "./testing/watched.js";
+} from "./testing/watched.ts";
 
 /**
  * The reference model is a filter over the list of all events. A reader's events are compared with

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { WatchMessage } from "./local-watch.js";
+import type { WatchMessage } from "./local-watch.ts";
 import {
   between,
   endOf,
@@ -8,7 +8,7 @@ import {
   prefixed,
   startHub,
   takeAll,
-} from "./testing/watched.js";
+} from "./testing/watched.ts";
 
 describe("A live watch", () => {
   it("receives only the events for its key, prefix or range", () => {

@@ -1,21 +1,24 @@
-import type { CancelSignal } from "@d-engine/core";
-import { type Clock, countWork, EngineError, type Timer } from "@d-engine/core";
-import { DamagedPage } from "@d-engine/core/internal";
-import { type KeyRange, lowestByte, type RevisionEvents } from "@d-engine/kv";
-import { notServing } from "../driver/driver-errors.js";
-import { isUnreadableState } from "../driver/unreadable-state.js";
-import { CatchUp } from "./catch-up.js";
-import { HubWatch, type WatchOwner } from "./hub-watch.js";
-import { LeaderSilence } from "./leader-silence.js";
-import type { LocalWatch, WatchSpec } from "./local-watch.js";
-import { comparisonsPerStep, type RangeEvents } from "./shared-event-batch.js";
-import { UnreadEvents } from "./unread-events.js";
-import { WakeQueue } from "./wake-queue.js";
-import type { WatchBounds } from "./watch-bounds.js";
-import { type BufferLimits, bufferLimits } from "./watch-buffer.js";
-import { WatchIndex } from "./watch-index.js";
-import type { WatchSource } from "./watch-source.js";
-import { watchSpanOf } from "./watch-span.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { CancelSignal } from "../../../base/ports/cancel-signal.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { countWork } from "../../../base/work.ts";
+import { DamagedPage } from "../../../raft/ports/page-store.ts";
+import type { RevisionEvents } from "../../../store/kv/history/revision-events.ts";
+import { type KeyRange, lowestByte } from "../../../store/kv/prefix-range.ts";
+import { notServing } from "../driver/driver-errors.ts";
+import { isUnreadableState } from "../driver/unreadable-state.ts";
+import { CatchUp } from "./catch-up.ts";
+import { HubWatch, type WatchOwner } from "./hub-watch.ts";
+import { LeaderSilence } from "./leader-silence.ts";
+import type { LocalWatch, WatchSpec } from "./local-watch.ts";
+import { comparisonsPerStep, type RangeEvents } from "./shared-event-batch.ts";
+import { UnreadEvents } from "./unread-events.ts";
+import { WakeQueue } from "./wake-queue.ts";
+import type { WatchBounds } from "./watch-bounds.ts";
+import { type BufferLimits, bufferLimits } from "./watch-buffer.ts";
+import { WatchIndex } from "./watch-index.ts";
+import type { WatchSource } from "./watch-source.ts";
+import { watchSpanOf } from "./watch-span.ts";
 
 export interface HubWatchOptions {
   /** Aborting this signal ends the watch with the signal's reason. */

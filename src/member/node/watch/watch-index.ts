@@ -1,12 +1,12 @@
-import { KeyPresence } from "./key-presence.js";
-import { RangeIndex } from "./range-index.js";
+import { KeyPresence } from "./key-presence.ts";
+import { RangeIndex } from "./range-index.ts";
 import {
   ListedEvents,
   RangeEvents,
   type RevisionSource,
   SharedEventBatch,
-} from "./shared-event-batch.js";
-import type { WatchSpan } from "./watch-span.js";
+} from "./shared-event-batch.ts";
+import type { WatchSpan } from "./watch-span.ts";
 
 /**
  * Indexes watches by key and range. An event costs one key lookup, regardless of the number of

@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { endOf, oneKey, prefixed, startHub, takeAll } from "./testing/watched.js";
+import { EngineError } from "../../../base/errors.ts";
+import { endOf, oneKey, prefixed, startHub, takeAll } from "./testing/watched.ts";
 
 describe("a hub with one stuck reader among 1,000", () => {
   it("ends only the stuck watch, while the others get every event on time", async () => {

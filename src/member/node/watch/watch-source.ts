@@ -1,4 +1,5 @@
-import type { EventVisitor, RevisionEvents } from "@d-engine/kv";
+import type { EventVisitor } from "../../../store/kv/history/kv-event.ts";
+import type { RevisionEvents } from "../../../store/kv/history/revision-events.ts";
 
 /** The store and history that watches are served from. All operations are synchronous. */
 export interface WatchSource {

@@ -1,6 +1,6 @@
-import { stringToKey } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { prefixSpan, watchSpanOf } from "./watch-span.js";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { prefixSpan, watchSpanOf } from "./watch-span.ts";
 
 const bytes = stringToKey;
 

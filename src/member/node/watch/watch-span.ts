@@ -1,5 +1,6 @@
-import { type KeySpan, keyToString } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { KeySpan } from "../../../wire/codec/kv-command.ts";
 
 /** The keys of a watch, as strings with one character per byte so that they sort like the bytes. */
 export type WatchSpan =

@@ -1,63 +1,66 @@
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../base/ids.ts";
+import { ADMIN_CALLS, BACK_UP_TIMEOUT_MS } from "../../../client/api/admin/admin-calls.ts";
 import type {
   BackedUp,
   BackUpOptions,
-  Bytes,
-  CallOptions,
   ChangeOptions,
   ClusterAdmin,
   ClusterMembers,
-  Compacted,
-  CompactOptions,
-  DescribeKeyOptions,
-  KeyDescription,
-  KeyListing,
-  ListKeysOptions,
   MembersChanged,
   NewMember,
   NodeReport,
   ReplaceOptions,
   SnapshotInfo,
   SnapshotOptions,
-  SpaceOptions,
-  SpaceReport,
   Verification,
-} from "@d-engine/client";
+} from "../../../client/api/admin/cluster-admin.ts";
 import {
-  ADMIN_CALLS,
-  additionOf,
-  BACK_UP_TIMEOUT_MS,
-  checkedId,
   compactRevisionOf,
-  connectPeerAdmin,
   keyRequestOf,
   type ListRequest,
   listRequestOf,
-  type PeerAdmin,
+  spaceRequestOf,
+} from "../../../client/api/admin/space-requests.ts";
+import type {
+  Compacted,
+  CompactOptions,
+  DescribeKeyOptions,
+  KeyDescription,
+  KeyListing,
+  ListKeysOptions,
+  SpaceOptions,
+  SpaceReport,
+} from "../../../client/api/admin/space-types.ts";
+import type { Bytes, CallOptions } from "../../../client/api/client-types.ts";
+import {
+  additionOf,
+  checkedId,
   promotionOf,
   removalOf,
-  replaceMember,
-  sealedBackup,
-  spaceRequestOf,
-} from "@d-engine/client/internal";
+} from "../../../client/remote/admin/admin-messages.ts";
+import { sealedBackup } from "../../../client/remote/admin/backup.ts";
+import { connectPeerAdmin, type PeerAdmin } from "../../../client/remote/admin/remote-admin.ts";
+import { replaceMember } from "../../../client/remote/admin/replace-member.ts";
+import type { RoleKind } from "../../../raft/effects.ts";
+import type { MembershipChange } from "../../../raft/entry.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import type { LeaderLink } from "../../node/clients/leader-link.ts";
 import {
-  EngineError,
-  type LogIndex,
-  type MembershipChange,
-  type NodeId,
-  type RoleKind,
-  type SnapshotLabel,
-} from "@d-engine/core";
-import type { Caller, LocalNode, ReadRequestOptions } from "@d-engine/node";
-import { type AdminNode, saveFreshSnapshot, usableLeader } from "@d-engine/node";
-import type { LeaderLink } from "@d-engine/node/internal";
-import { streamFreshSnapshot } from "@d-engine/node/internal";
-import { nodeClock } from "@d-engine/storage";
-import { adminLink } from "../node-client.js";
-import type { NodeSecurity } from "../security/node-security.js";
-import { backUpNow } from "../services/back-up.js";
-import { spaceOf } from "../services/space.js";
-import { verifyMembers } from "../services/verify.js";
-import { reportOf } from "./node-report.js";
+  type AdminNode,
+  saveFreshSnapshot,
+  streamFreshSnapshot,
+} from "../../node/kv-node/admin-node.ts";
+import type { Caller } from "../../node/kv-node/caller.ts";
+import type { LocalNode, ReadRequestOptions } from "../../node/kv-node/local-node.ts";
+import { usableLeader } from "../../node/services/cluster-view.ts";
+import { adminLink } from "../node-client.ts";
+import type { NodeSecurity } from "../security/node-security.ts";
+import { backUpNow } from "../services/back-up.ts";
+import { spaceOf } from "../services/space.ts";
+import { verifyMembers } from "../services/verify.ts";
+import { reportOf } from "./node-report.ts";
 
 const pieceBytes = 256 * 1024;
 

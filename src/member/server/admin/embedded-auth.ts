@@ -1,12 +1,12 @@
-import type { AuthAdmin } from "@d-engine/client";
-import { connectAuthPort, PortAuthAdmin } from "@d-engine/client/internal";
-import type { LocalNode } from "@d-engine/node";
-import { create, auth as proto } from "@d-engine/proto";
-import type { Attempts } from "../auth/attempts.js";
-import { changeUsers } from "../auth/change-users.js";
-import { describeUsers } from "../auth/describe-users.js";
-import { adminLink } from "../node-client.js";
-import type { NodeSecurity } from "../security/node-security.js";
+import { type AuthAdmin, PortAuthAdmin } from "../../../client/api/admin/auth-admin.ts";
+import { connectAuthPort } from "../../../client/remote/admin/remote-auth.ts";
+import { create, auth as proto } from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { Attempts } from "../auth/attempts.ts";
+import { changeUsers } from "../auth/change-users.ts";
+import { describeUsers } from "../auth/describe-users.ts";
+import { adminLink } from "../node-client.ts";
+import type { NodeSecurity } from "../security/node-security.ts";
 
 /**
  * Manages the cluster's users and roles through a node in this process, with full access. Changes

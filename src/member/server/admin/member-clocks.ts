@@ -1,9 +1,10 @@
-import { connectPeerAdmin, type MemberClock } from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import type { LocalNode } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { peerOptions } from "../node-client.js";
-import type { NodeSecurity } from "../security/node-security.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { MemberClock } from "../../../client/api/member-clocks.ts";
+import { connectPeerAdmin } from "../../../client/remote/admin/remote-admin.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { peerOptions } from "../node-client.ts";
+import type { NodeSecurity } from "../security/node-security.ts";
 
 const timeoutMs = 1_000;
 

@@ -1,6 +1,7 @@
-import type { NodeReport, StoreUsage } from "@d-engine/client";
-import type { LocalNodeStatus } from "@d-engine/node";
-import { VERSION } from "../version.js";
+import type { NodeReport } from "../../../client/api/admin/cluster-admin.ts";
+import type { StoreUsage } from "../../../client/api/admin/space-types.ts";
+import type { LocalNodeStatus } from "../../node/kv-node/local-node.ts";
+import { VERSION } from "../version.ts";
 
 /** Converts a node's status to the report that the admin API returns. */
 export function reportOf(status: LocalNodeStatus, space?: StoreUsage): NodeReport {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from "vitest";
-import { guardedState } from "../../test/auth-changes.js";
-import { ActiveLogins, type LoginRecord, type RecordedLogin } from "./active-logins.js";
-import { signToken, TokenCaller } from "./token.js";
+import { guardedState } from "../../../../test/server/auth-changes.ts";
+import { ActiveLogins, type LoginRecord, type RecordedLogin } from "./active-logins.ts";
+import { signToken, TokenCaller } from "./token.ts";
 
 const alice = { user: "alice", epoch: 1, local: false };
 const unauthenticated = expect.objectContaining({ code: "UNAUTHENTICATED" });

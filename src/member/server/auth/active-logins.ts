@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import type { Clock, Timer } from "@d-engine/core";
-import type { AuthState } from "@d-engine/kv";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
 
 /** When a login ends on this node unless it is used again. Each use moves `untilMs` forward. */
 export interface LoginActivity {

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 
 /** Failed logins allowed per user name before throttling, and the rate at which they decay. */
 const failuresMax = 10;

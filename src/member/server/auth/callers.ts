@@ -1,6 +1,6 @@
-import { ANONYMOUS, type Caller } from "@d-engine/node";
-import type { ReceivedHeaders } from "@d-engine/rpc";
-import { TokenCaller, type TokenPorts } from "./token.js";
+import type { ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { ANONYMOUS, type Caller } from "../../node/kv-node/caller.ts";
+import { TokenCaller, type TokenPorts } from "./token.ts";
 
 /** Maximum size of the token cache. The oldest entry is evicted first. */
 const callersMax = 1_024;

@@ -1,9 +1,10 @@
-import { type Identity, keyToString } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { AuthState } from "@d-engine/kv";
-import type { Caller } from "@d-engine/node";
-import { TOKEN_LIFETIME_MS } from "./log-in.js";
-import { signToken, type TokenPorts } from "./token.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { Identity } from "../../../wire/codec/kv-command.ts";
+import type { Caller } from "../../node/kv-node/caller.ts";
+import { TOKEN_LIFETIME_MS } from "./log-in.ts";
+import { signToken, type TokenPorts } from "./token.ts";
 
 /** A user whose name is in the verified certificate of its connection. */
 export class CertificateCaller implements Caller {

@@ -1,12 +1,16 @@
 import { randomBytes } from "node:crypto";
-import { authChangeKinds, authRights, keyToString } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { AUTH_NAME, type AuthState } from "@d-engine/kv";
-import type { AuthOptions, LocalNode, UsersChange } from "@d-engine/node";
-import type { auth as proto } from "@d-engine/proto";
-import type { Attempts } from "./attempts.js";
-import { hashPassword } from "./password.js";
-import { newLongLivedToken } from "./token.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import { AUTH_NAME } from "../../../store/kv/auth/bounds.ts";
+import { authChangeKinds, authRights } from "../../../wire/codec/auth-change.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { auth as proto } from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { AuthOptions } from "../../node/kv-node/node-auth.ts";
+import type { UsersChange } from "../../node/streams/user-accounts.ts";
+import type { Attempts } from "./attempts.ts";
+import { hashPassword } from "./password.ts";
+import { newLongLivedToken } from "./token.ts";
 
 /** The result of a change to users or roles. */
 export interface UsersChanged {

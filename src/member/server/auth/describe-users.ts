@@ -1,8 +1,10 @@
-import { authRights, stringToKey } from "@d-engine/codec";
-import { type AuthState, ROOT_ROLE } from "@d-engine/kv";
-import type { AuthOptions, LocalNode } from "@d-engine/node";
-import { type Caller, identityOf } from "@d-engine/node";
-import { create, type MessageInitShape, auth as proto } from "@d-engine/proto";
+import { type AuthState, ROOT_ROLE } from "../../../store/kv/auth/auth-state.ts";
+import { authRights } from "../../../wire/codec/auth-change.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { create, type MessageInitShape, auth as proto } from "../../../wire/proto/index.ts";
+import { type Caller, identityOf } from "../../node/kv-node/caller.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { AuthOptions } from "../../node/kv-node/node-auth.ts";
 
 /** Lists users and roles with a linearizable read. The result contains no secrets. */
 export async function describeUsers(

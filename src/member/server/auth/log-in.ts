@@ -1,10 +1,11 @@
-import { keyToString } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { isEtcdName } from "@d-engine/kv";
-import type { DeadlineOptions, LocalNode } from "@d-engine/node";
-import type { Attempts } from "./attempts.js";
-import { PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
-import { type LifetimeStart, signToken, type TokenPorts } from "./token.js";
+import { EngineError } from "../../../base/errors.ts";
+import { isEtcdName } from "../../../store/kv/auth/bounds.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { DeadlineOptions } from "../../node/driver/request-options.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { Attempts } from "./attempts.ts";
+import { PASSWORD_BYTES_MAX, passwordMatches } from "./password.ts";
+import { type LifetimeStart, signToken, type TokenPorts } from "./token.ts";
 
 /** Login token lifetime. It balances the cost of renewals against the risk of a stolen token. */
 export const TOKEN_LIFETIME_MS = 3_600_000;

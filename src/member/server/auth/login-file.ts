@@ -2,10 +2,13 @@
  * `lock/logins` lists the etcd logins that are in use, as a JSON array of `RecordedLogin`. It is replaced
  * by a rename, and never synced. Without it, clients must sign in again after a restart.
  */
-import { errnoOf, type Logger } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { LOCK_NAME, type OwnedDirectory, replaceFileSync } from "@d-engine/storage/internal";
-import type { LoginRecord, RecordedLogin } from "./active-logins.js";
+import { errnoOf } from "../../../base/errno.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { LOCK_NAME } from "../../../store/storage/directory/data-directory.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import type { OwnedDirectory } from "../../../store/storage/node/owned-directory.ts";
+import { replaceFileSync } from "../../../store/storage/node/replace-file.ts";
+import type { LoginRecord, RecordedLogin } from "./active-logins.ts";
 
 export async function openLoginFile(
   { path: directory, system }: Pick<OwnedDirectory, "path" | "system">,

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { Attempts } from "./attempts.js";
-import { hashPassword, PASSWORD_BYTES_MAX, passwordMatches } from "./password.js";
+import { Attempts } from "./attempts.ts";
+import { hashPassword, PASSWORD_BYTES_MAX, passwordMatches } from "./password.ts";
 
 describe("password hashing", () => {
   it("matches only the original password and salts each hash", async () => {

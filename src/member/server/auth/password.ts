@@ -1,7 +1,7 @@
 import { randomBytes, type ScryptOptions, timingSafeEqual } from "node:crypto";
-import { EngineError } from "@d-engine/core";
-import { scrypt } from "@d-engine/platform/internal";
-import { bcryptMatches, isUsableBcrypt } from "./bcrypt.js";
+import { EngineError } from "../../../base/errors.ts";
+import { scrypt } from "../../../platform/threads/compute.ts";
+import { bcryptMatches, isUsableBcrypt } from "./bcrypt.ts";
 
 /**
  * Layout of a stored password hash (52 bytes): version 1, log2 of the cost, block size,

@@ -1,8 +1,8 @@
-import { realTime } from "@d-engine/core";
-import type { AuthState } from "@d-engine/kv";
-import type { LocalNode } from "@d-engine/node";
-import { LOCAL_IDENTITY } from "@d-engine/node";
-import { signToken } from "./token.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import { LOCAL_IDENTITY } from "../../node/kv-node/caller.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { signToken } from "./token.ts";
 
 const lifetimeMs = 3_600_000;
 

@@ -1,9 +1,9 @@
-import type { AuthState } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { ANONYMOUS } from "../../../node/src/kv-node/caller.js";
-import { guardedState, TOKEN_KEY } from "../../test/auth-changes.js";
-import { Callers } from "./callers.js";
-import { newLongLivedToken, signToken, TokenCaller } from "./token.js";
+import { guardedState, TOKEN_KEY } from "../../../../test/server/auth-changes.ts";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import { ANONYMOUS } from "../../node/kv-node/caller.ts";
+import { Callers } from "./callers.ts";
+import { newLongLivedToken, signToken, TokenCaller } from "./token.ts";
 
 function ports(nowMs = 1_000, clusterId = "c") {
   return { clusterId, nowMs: () => nowMs };

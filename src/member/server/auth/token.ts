@@ -1,9 +1,9 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
-import type { Identity } from "@d-engine/codec";
-import { EngineError, isEngineError } from "@d-engine/core";
-import type { AuthState } from "@d-engine/kv";
-import { type Caller, LOCAL_IDENTITY } from "@d-engine/node";
-import type { ActiveLogins, LoginActivity } from "./active-logins.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import type { Identity } from "../../../wire/codec/kv-command.ts";
+import { type Caller, LOCAL_IDENTITY } from "../../node/kv-node/caller.ts";
+import type { ActiveLogins, LoginActivity } from "./active-logins.ts";
 
 /**
  * There are two kinds of token. Both are ASCII and are sent as `authorization: Bearer TOKEN`:

@@ -1,8 +1,9 @@
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { parseLocation, readAccount } from "@d-engine/backup/internal";
 import { describe, expect, it } from "vitest";
-import { resolveSettings } from "../settings/options.js";
+import { parseLocation } from "../../backup/targets/backup-location.ts";
+import { readAccount } from "../../backup/targets/s3/s3-account.ts";
+import { resolveSettings } from "../settings/options.ts";
 
 describe("the backup settings", () => {
   it.each([

@@ -1,7 +1,7 @@
-import { KvStateMachine } from "@d-engine/kv";
 import { expect, it } from "vitest";
-import { BackedUpStore } from "../../../backup/src/testing/backed-up-store.js";
-import { BackupTap } from "./backup-tap.js";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { BackedUpStore } from "../../backup/testing/backed-up-store.ts";
+import { BackupTap } from "./backup-tap.ts";
 
 const mebibytes = (count: number) => count * 2 ** 20;
 

@@ -1,8 +1,8 @@
-import type { BackupScheduler } from "@d-engine/backup/internal";
-import type { LogIndex } from "@d-engine/core";
-import type { KvStateMachine } from "@d-engine/kv";
-import type { LogHold, LogTap } from "@d-engine/node/internal";
-import type { DiskSpace } from "../disk-space.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { BackupScheduler } from "../../backup/upload/backup-scheduler.ts";
+import type { LogHold, LogTap } from "../../node/driver/log-tap.ts";
+import type { DiskSpace } from "../disk-space.ts";
 
 /** How much log a store with a smaller snapshot keeps for a target that is out of reach. */
 const holdBytes = 256 * 2 ** 20;

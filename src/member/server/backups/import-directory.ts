@@ -1,25 +1,22 @@
 import { resolve } from "node:path";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
 import {
-  encodeConfigurationRecord,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-} from "@d-engine/codec";
-import {
-  type LogId,
-  type LogIndex,
-  type NodeIdentity,
-  SNAPSHOT_NAMESPACE,
-  type SnapshotRecord,
-  type Term,
-} from "@d-engine/core";
-import { type ForeignState, foreignStateRecords, KvSnapshotReader } from "@d-engine/kv";
-import { fillDataDirectory } from "@d-engine/storage";
+  type ForeignState,
+  foreignStateRecords,
+} from "../../../store/kv/snapshot/foreign-state.ts";
+import { KvSnapshotReader } from "../../../store/kv/snapshot/store-reader.ts";
+import { fillDataDirectory } from "../../../store/storage/node/open-file-storage.ts";
+import { encodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import { encodeSnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
 import {
   derivedIdentity,
   makeFilled,
   type RestoreDirectoryOptions,
   type RestoredDirectory,
-} from "./restore-directory.js";
+} from "./restore-directory.ts";
 
 export interface ImportDirectoryOptions
   extends Omit<RestoreDirectoryOptions, "file" | "backupKey"> {

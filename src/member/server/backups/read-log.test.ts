@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
 import { expect, it, vi } from "vitest";
-import { logReader } from "./read-log.js";
+import { EngineError } from "../../../base/errors.ts";
+import { logReader } from "./read-log.ts";
 
 it.each([
   { cause: "", replaceLog: async () => undefined },

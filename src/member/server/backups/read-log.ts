@@ -1,6 +1,8 @@
-import type { BackedUpNode } from "@d-engine/backup/internal";
-import { isEngineError, type Logger, type LogIndex } from "@d-engine/core";
-import type { KvNode } from "@d-engine/node";
+import { isEngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { BackedUpNode } from "../../backup/upload/backed-up-node.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
 
 /**
  * Implements `BackedUpNode.readLog`. A damaged entry would fail the next start. It has been applied,

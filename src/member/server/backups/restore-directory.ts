@@ -1,56 +1,63 @@
 import { basename, resolve } from "node:path";
+import { EngineError } from "../../../base/errors.ts";
+import {
+  type BatchId,
+  type LogId,
+  type LogIndex,
+  type NodeId,
+  nodeId,
+  type Term,
+} from "../../../base/ids.ts";
+import { isAnything, isOptions, isText } from "../../../client/api/arguments/checks.ts";
+import { declareCall } from "../../../client/api/arguments/declare-call.ts";
+import type {
+  NodeIdentity,
+  OpenedStorage,
+  StoreOrigin,
+} from "../../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import {
+  KvBackupTransform,
+  type KvBackupTransformOptions,
+} from "../../../store/kv/snapshot/restore-backup.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import {
+  fillDataDirectory,
+  nodeFileStorage,
+} from "../../../store/storage/node/open-file-storage.ts";
+import type { FileStorageTuning } from "../../../store/storage/storage-options.ts";
 import {
   type BackupSource,
   backupPieces,
   encryptedSource,
   isSecrets,
-  parseName,
-  provisionalRevision,
   type ReadBackupOptions,
-  readSnapshotHead,
-  restoredPieces,
-  restoredRevision,
   unchangedSnapshot,
   verifyPlainBackup,
   verifySource,
-} from "@d-engine/backup/internal";
-import { declareCall, isAnything, isOptions, isText } from "@d-engine/client/internal";
-import {
-  type BatchId,
-  EngineError,
-  type LogId,
-  type LogIndex,
-  type NodeId,
-  type NodeIdentity,
-  nodeId,
-  type OpenedStorage,
-  type Term,
-} from "@d-engine/core";
-import type { StoreOrigin } from "@d-engine/core/internal";
-import { KvBackupTransform, KvStateMachine } from "@d-engine/kv";
-import type { KvBackupTransformOptions } from "@d-engine/kv/internal";
-import { SystemStateMachine } from "@d-engine/node";
-import { levelRecords, RESTORED_CLUSTER_LEVEL, storeAsCheckpoint } from "@d-engine/node/internal";
-import {
-  type FileStorageTuning,
-  fillDataDirectory,
-  nodeClock,
-  nodeFileStorage,
-} from "@d-engine/storage";
+} from "../../backup/format/backup-file.ts";
+import { parseName } from "../../backup/format/backup-name.ts";
+import { readSnapshotHead } from "../../backup/format/snapshot-head.ts";
+import { restoredPieces } from "../../backup/restore/restore-backup.ts";
+import { provisionalRevision, restoredRevision } from "../../backup/restore/restored-revision.ts";
+import { storeAsCheckpoint } from "../../node/driver/checkpoints/store-as-checkpoint.ts";
+import { RESTORED_CLUSTER_LEVEL } from "../../node/kv-node/feature-gate.ts";
+import { levelRecords } from "../../node/members/system-records.ts";
+import { SystemStateMachine } from "../../node/members/system-state-machine.ts";
 import {
   bootstrapIdentity,
   type InitialCluster,
   parseInitialCluster,
-} from "../bootstrap/initial-cluster.js";
-import { ownNodeId } from "../bootstrap/own-member.js";
-import { DiskSpace } from "../disk-space.js";
-import { diskQuota, pageSizes, QUOTA_DEFAULTS } from "../settings/store-quota.js";
+} from "../bootstrap/initial-cluster.ts";
+import { ownNodeId } from "../bootstrap/own-member.ts";
+import { DiskSpace } from "../disk-space.ts";
+import { diskQuota, pageSizes, QUOTA_DEFAULTS } from "../settings/store-quota.ts";
 import {
   counting,
   type OnRestoreProgress,
   RESTORE_STEPS,
   reportedAsWritten,
-} from "./restore-progress.js";
+} from "./restore-progress.ts";
 
 /** Options for `restoreDirectory`. */
 export interface RestoreDirectoryOptions extends ReadBackupOptions {

@@ -1,9 +1,9 @@
 import { createHash, randomBytes } from "node:crypto";
 import { resolve } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { AuthState } from "@d-engine/kv";
-import { fillWithForeignState, type ImportDirectoryOptions } from "./import-directory.js";
-import { identityOf, type RestoredDirectory, restoredStart } from "./restore-directory.js";
+import { EngineError } from "../../../base/errors.ts";
+import { AuthState } from "../../../store/kv/auth/auth-state.ts";
+import { fillWithForeignState, type ImportDirectoryOptions } from "./import-directory.ts";
+import { identityOf, type RestoredDirectory, restoredStart } from "./restore-directory.ts";
 
 /**
  * Like `importDirectory`, for a state that is a backup. Its store has issued later revisions, so

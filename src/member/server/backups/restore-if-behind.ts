@@ -1,18 +1,19 @@
-import {
-  type Catalog,
-  pointText,
-  type ResolvedBackupSettings,
-  readCatalog,
-  type Standing,
-} from "@d-engine/backup/internal";
-import { abortable, EngineError, isEngineError, sleep } from "@d-engine/core";
-import type { KvNode } from "@d-engine/node";
-import { nodeClock, openDirectoryRepair } from "@d-engine/storage";
-import { naming, type OwnedDirectory, removeTree } from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "../settings/options.js";
-import type { StartedKvNode } from "../started-kv-node.js";
-import { explained, type RestoreSurroundings, restoreOptions } from "./restore-if-empty.js";
-import { restoreLatest } from "./restore-latest.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { abortable, sleep } from "../../../base/timing/sleep.ts";
+import { removeTree } from "../../../store/storage/directory/remove-tree.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { openDirectoryRepair } from "../../../store/storage/node/open-file-storage.ts";
+import type { OwnedDirectory } from "../../../store/storage/node/owned-directory.ts";
+import { naming } from "../../../store/storage/storage-errors.ts";
+import { pointText } from "../../backup/catalog/choose-backup.ts";
+import { type Catalog, readCatalog } from "../../backup/catalog/stored-line.ts";
+import type { ResolvedBackupSettings } from "../../backup/targets/backup-settings.ts";
+import type { Standing } from "../../backup/upload/standing.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import type { ResolvedSettings } from "../settings/options.ts";
+import type { StartedKvNode } from "../started-kv-node.ts";
+import { explained, type RestoreSurroundings, restoreOptions } from "./restore-if-empty.ts";
+import { restoreLatest } from "./restore-latest.ts";
 
 export interface CurrentStoreSetup extends RestoreSurroundings {
   readonly directory: OwnedDirectory;

@@ -1,24 +1,20 @@
 import { stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import type { ResolvedBackupSettings } from "@d-engine/backup/internal";
-import {
-  BackupKey,
-  NoBackupError,
-  parseLocation,
-  pointText,
-  targetOpener,
-} from "@d-engine/backup/internal";
-import { EngineError, type Logger } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import {
-  fillEmptyDataDirectory,
-  IDENTITY_NAME,
-  naming,
-  type OwnedDirectory,
-} from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "../settings/options.js";
-import { restoreLatest } from "./restore-latest.js";
-import { loggedProgress } from "./restore-progress.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { IDENTITY_NAME } from "../../../store/storage/directory/identity-file.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { fillEmptyDataDirectory } from "../../../store/storage/node/open-file-storage.ts";
+import type { OwnedDirectory } from "../../../store/storage/node/owned-directory.ts";
+import { naming } from "../../../store/storage/storage-errors.ts";
+import { NoBackupError, pointText } from "../../backup/catalog/choose-backup.ts";
+import { BackupKey } from "../../backup/format/backup-key.ts";
+import { parseLocation } from "../../backup/targets/backup-location.ts";
+import type { ResolvedBackupSettings } from "../../backup/targets/backup-settings.ts";
+import { targetOpener } from "../../backup/targets/open-target.ts";
+import type { ResolvedSettings } from "../settings/options.ts";
+import { restoreLatest } from "./restore-latest.ts";
+import { loggedProgress } from "./restore-progress.ts";
 
 /**
  * Fills a directory without data from the latest backup, if the target has one. It holds the

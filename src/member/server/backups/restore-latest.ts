@@ -1,24 +1,22 @@
 import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import {
-  type CheckedLatest,
-  checkLatest,
-  type LatestOptions,
-  loadLatest,
-  withScratchPages,
-} from "@d-engine/backup/internal";
-import type { NodeIdentity } from "@d-engine/core";
-import { files } from "@d-engine/platform/internal";
-import { type FileStorageTuning, fillDataDirectory } from "@d-engine/storage";
-import { naming, SCRATCH_NAME } from "@d-engine/storage/internal";
-import { identityOf, makeRestored, type RestoreDirectoryOptions } from "./restore-directory.js";
+import { files } from "../../../platform/threads/files.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { fillDataDirectory } from "../../../store/storage/node/open-file-storage.ts";
+import { SCRATCH_NAME } from "../../../store/storage/pages/scratch-pages.ts";
+import { naming } from "../../../store/storage/storage-errors.ts";
+import type { FileStorageTuning } from "../../../store/storage/storage-options.ts";
+import { withScratchPages } from "../../backup/format/load-backup.ts";
+import { type CheckedLatest, checkLatest } from "../../backup/restore/check-latest.ts";
+import { type LatestOptions, loadLatest } from "../../backup/restore/load-latest.ts";
+import { identityOf, makeRestored, type RestoreDirectoryOptions } from "./restore-directory.ts";
 import {
   type OnRestoreProgress,
   RESTORE_STEPS,
   reportedAsWritten,
   reportingTarget,
-} from "./restore-progress.js";
+} from "./restore-progress.ts";
 
 type ReportedOptions = LatestOptions & { readonly report?: OnRestoreProgress | undefined };
 

@@ -1,5 +1,7 @@
-import { type BackupTarget, parseName } from "@d-engine/backup/internal";
-import type { Clock, Logger } from "@d-engine/core";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { parseName } from "../../backup/format/backup-name.ts";
+import type { BackupTarget } from "../../backup/targets/backup-target.ts";
 
 /** How many bytes one step of a restore has handled. */
 export interface RestoreProgress {

@@ -1,24 +1,29 @@
 import { createHash } from "node:crypto";
 import { hostname } from "node:os";
 import { isAbsolute, relative, resolve, sep } from "node:path";
-import type { BackedUpNode, ResolvedBackupSettings } from "@d-engine/backup/internal";
-import {
-  BackupKey,
-  BackupScheduler,
-  backUpAtExit,
-  hasWrites,
-  parseLocation,
-  readSnapshotHead,
-  targetOpener,
-} from "@d-engine/backup/internal";
-import { sealedBackup } from "@d-engine/client/internal";
-import { EngineError, type Logger, type LogIndex, silentLogger, sleep } from "@d-engine/core";
-import type { KvNode } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { type FileSystem, IDENTITY_NAME, naming, originOf } from "@d-engine/storage/internal";
-import type { StartedKvNode } from "../started-kv-node.js";
-import type { BackupTap } from "./backup-tap.js";
-import { logReader } from "./read-log.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { type Logger, silentLogger } from "../../../base/ports/logger.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { sealedBackup } from "../../../client/remote/admin/backup.ts";
+import { originOf } from "../../../store/storage/directory/file-origin.ts";
+import { IDENTITY_NAME } from "../../../store/storage/directory/identity-file.ts";
+import type { FileSystem } from "../../../store/storage/file-system.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { naming } from "../../../store/storage/storage-errors.ts";
+import { BackupKey } from "../../backup/format/backup-key.ts";
+import { readSnapshotHead } from "../../backup/format/snapshot-head.ts";
+import { parseLocation } from "../../backup/targets/backup-location.ts";
+import type { ResolvedBackupSettings } from "../../backup/targets/backup-settings.ts";
+import { targetOpener } from "../../backup/targets/open-target.ts";
+import { backUpAtExit } from "../../backup/upload/back-up-at-exit.ts";
+import type { BackedUpNode } from "../../backup/upload/backed-up-node.ts";
+import { BackupScheduler } from "../../backup/upload/backup-scheduler.ts";
+import { hasWrites } from "../../backup/upload/has-writes.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import type { StartedKvNode } from "../started-kv-node.ts";
+import type { BackupTap } from "./backup-tap.ts";
+import { logReader } from "./read-log.ts";
 
 const pieceBytes = 256 * 1024;
 /** The least that a snapshot adds to the key and value of a record. */

@@ -1,6 +1,6 @@
-import { nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { bootstrapIdentity, parseInitialCluster } from "./initial-cluster.js";
+import { nodeId } from "../../../base/ids.ts";
+import { bootstrapIdentity, parseInitialCluster } from "./initial-cluster.ts";
 
 const expanded = (pattern: string) => parseInitialCluster(pattern);
 

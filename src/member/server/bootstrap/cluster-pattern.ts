@@ -1,4 +1,4 @@
-import { parseHostPort } from "@d-engine/rpc";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
 
 /** Maximum initial members. This is generous, since each member connects to all the others. */
 export const INITIAL_MEMBERS_MAX = 99;

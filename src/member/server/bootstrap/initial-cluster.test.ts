@@ -1,6 +1,6 @@
-import { nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { bootstrapIdentity, parseInitialCluster } from "./initial-cluster.js";
+import { nodeId } from "../../../base/ids.ts";
+import { bootstrapIdentity, parseInitialCluster } from "./initial-cluster.ts";
 
 const three = { 1: "127.0.0.1:9081", 2: "127.0.0.1:9082", 3: "127.0.0.1:9083" };
 const start = (id: number, initialCluster: Record<number, string>, clusterToken?: string) =>

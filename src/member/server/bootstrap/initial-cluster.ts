@@ -1,14 +1,9 @@
 import { createHash, randomBytes } from "node:crypto";
-import {
-  EngineError,
-  LOG_ORIGIN,
-  type Member,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeIdentity,
-  nodeId,
-} from "@d-engine/core";
-import { expandClusterPattern, isClusterPattern } from "./cluster-pattern.js";
+import { EngineError } from "../../../base/errors.ts";
+import { LOG_ORIGIN, type NodeId, nodeId } from "../../../base/ids.ts";
+import type { Member, MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { expandClusterPattern, isClusterPattern } from "./cluster-pattern.ts";
 
 /** A cluster's initial members, as id → `host:port` reachable by peers and clients. */
 export type InitialCluster = Readonly<Record<number, string>>;

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { resolveSettings } from "../settings/options.js";
-import { parseInitialCluster } from "./initial-cluster.js";
-import { ownNodeId, thisHost } from "./own-member.js";
+import { resolveSettings } from "../settings/options.ts";
+import { parseInitialCluster } from "./initial-cluster.ts";
+import { ownNodeId, thisHost } from "./own-member.ts";
 
 const idAt = (
   host: string,

@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 import { isIP, SocketAddress } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { parseHostPort } from "@d-engine/rpc";
-import { isClusterPattern, membersBeyondPattern } from "./cluster-pattern.js";
-import { type InitialCluster, parseInitialCluster } from "./initial-cluster.js";
+import { EngineError } from "../../../base/errors.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import { isClusterPattern, membersBeyondPattern } from "./cluster-pattern.ts";
+import { type InitialCluster, parseInitialCluster } from "./initial-cluster.ts";
 
 /** This machine's host name and external addresses. An object so that tests can stub them. */
 export const thisHost = {

@@ -1,11 +1,8 @@
-import {
-  type FileSystem,
-  nodeFileSystem,
-  readSmallFile,
-  replaceSmallFile,
-} from "@d-engine/storage";
-import { storageError } from "@d-engine/storage/internal";
-import { randomId } from "./initial-cluster.js";
+import type { FileSystem } from "../../../store/storage/file-system.ts";
+import { nodeFileSystem } from "../../../store/storage/node/node-file-system.ts";
+import { readSmallFile, replaceSmallFile } from "../../../store/storage/small-file.ts";
+import { storageError } from "../../../store/storage/storage-errors.ts";
+import { randomId } from "./initial-cluster.ts";
 
 /**
  * The file that holds a joining node's instance id, as 32 hex digits. It is written atomically and

@@ -1,6 +1,7 @@
-import { LOG_ORIGIN, type NodeIdentity, nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { settingsThatDisagree } from "./stored-identity.js";
+import { LOG_ORIGIN, nodeId } from "../../../base/ids.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { settingsThatDisagree } from "./stored-identity.ts";
 
 const stored: NodeIdentity = {
   nodeId: nodeId(1),

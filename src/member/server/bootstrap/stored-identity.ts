@@ -1,5 +1,5 @@
-import type { NodeIdentity } from "@d-engine/core";
-import type { InitialCluster } from "./initial-cluster.js";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import type { InitialCluster } from "./initial-cluster.ts";
 
 interface GivenIdentity {
   readonly nodeId: number;

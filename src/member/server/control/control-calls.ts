@@ -1,5 +1,7 @@
-import type { AuthAdmin, ClusterAdmin, LeaderInfo, MembershipSnapshot } from "@d-engine/client";
-import type { NodeIdentity } from "@d-engine/core";
+import type { AuthAdmin } from "../../../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin } from "../../../client/api/admin/cluster-admin.ts";
+import type { LeaderInfo, MembershipSnapshot } from "../../../client/api/client-types.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
 
 /*
  * An engine's `admin`, `auth` and `metrics` are called from other threads and processes by name.

@@ -1,12 +1,16 @@
-import type { AuthAdmin, ClusterAdmin, SnapshotOptions } from "@d-engine/client";
-import { ADMIN_CALLS, explainOlderNode, isSignal, traced } from "@d-engine/client/internal";
+import { ADMIN_CALLS } from "../../../client/api/admin/admin-calls.ts";
+import type { AuthAdmin } from "../../../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin, SnapshotOptions } from "../../../client/api/admin/cluster-admin.ts";
+import { explainOlderNode } from "../../../client/api/admin/space-requests.ts";
+import { isSignal } from "../../../client/api/arguments/checks.ts";
+import { traced } from "../../../client/api/traced.ts";
 import {
   ADMIN_METHODS,
   AUTH_METHODS,
   type ControlMethod,
   type ControlPort,
   optionsOf,
-} from "./control-calls.js";
+} from "./control-calls.ts";
 
 /** Returns a `ClusterAdmin` whose calls run in the engine behind `port`. */
 export function adminOver(port: ControlPort): ClusterAdmin {

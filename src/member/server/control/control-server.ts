@@ -1,13 +1,15 @@
 import { randomUUID } from "node:crypto";
-import type { AuthAdmin, ClusterAdmin, SnapshotOptions } from "@d-engine/client";
-import { type Clock, EngineError, type Timer } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import type { AuthAdmin } from "../../../client/api/admin/auth-admin.ts";
+import type { ClusterAdmin, SnapshotOptions } from "../../../client/api/admin/cluster-admin.ts";
 import {
   type ControlRequest,
   type EngineStatus,
   effectOf,
   type HostDuty,
   optionsOf,
-} from "./control-calls.js";
+} from "./control-calls.ts";
 
 /** The parts of an engine that other threads and processes may call. */
 export interface Controlled {

@@ -1,10 +1,11 @@
-import type { AdminCaller } from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { decodeRequest, type ServedService, type ServeUnary } from "@d-engine/node";
-import { create, fromBinary, local, toBinary } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
-import { type ControlPort, type ControlRequest, effectOf, optionsOf } from "./control-calls.js";
-import { receivedError, type SentError, sendable, sentError } from "./sendable.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { AdminCaller } from "../../../client/remote/admin/admin-caller.ts";
+import { create, fromBinary, local, toBinary } from "../../../wire/proto/index.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServedService, ServeUnary } from "../../node/streams/served-call.ts";
+import { type ControlPort, type ControlRequest, effectOf, optionsOf } from "./control-calls.ts";
+import { receivedError, type SentError, sendable, sentError } from "./sendable.ts";
 
 /** Serves control requests to the other processes that share the data directory. */
 export function controlService(port: ControlPort): ServedService {

@@ -1,4 +1,4 @@
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
 
 /** An error serialized for `postMessage`, which drops custom classes and fields. */
 export interface SentError {

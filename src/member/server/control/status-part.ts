@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { ChangeSource } from "@d-engine/client/internal";
+import type { ChangeSource } from "../../../client/api/changes.ts";
 
 /** Follows one part of an engine's status. Listeners hear only of changes to that part. */
 export function statusPart<Status, Part>(

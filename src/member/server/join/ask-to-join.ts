@@ -1,11 +1,11 @@
-import type { Logger } from "@d-engine/core";
-import { type Joined, joinCluster } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { randomId } from "../bootstrap/initial-cluster.js";
-import { ProcessRef } from "../process-ref.js";
-import type { NodeSecurity } from "../security/node-security.js";
-import { joinTransport } from "../security/outbound.js";
-import type { JoinSettings, ResolvedSettings } from "../settings/options.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { type Joined, joinCluster } from "../../node/joining/join-cluster.ts";
+import { randomId } from "../bootstrap/initial-cluster.ts";
+import { ProcessRef } from "../process-ref.ts";
+import type { NodeSecurity } from "../security/node-security.ts";
+import { joinTransport } from "../security/outbound.ts";
+import type { JoinSettings, ResolvedSettings } from "../settings/options.ts";
 
 interface Joiner {
   readonly settings: ResolvedSettings;

@@ -1,8 +1,10 @@
-import { EngineError, isEngineError, type Member, type NodeIdentity } from "@d-engine/core";
-import { parseHostPort } from "@d-engine/rpc";
-import { thisHost } from "../bootstrap/own-member.js";
-import type { ResolvedSettings } from "../settings/options.js";
-import type { Listening } from "../settings/start-hooks.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import { thisHost } from "../bootstrap/own-member.ts";
+import type { ResolvedSettings } from "../settings/options.ts";
+import type { Listening } from "../settings/start-hooks.ts";
 
 /** The cluster information stored in a data directory. */
 export interface StoredMember {

@@ -1,12 +1,21 @@
-import type { Logger, RecoveryProgress } from "@d-engine/core";
-import { type Clock, isEngineError, type NodeIdentity, type OpenedStorage } from "@d-engine/core";
-import type { PeerProof } from "@d-engine/node";
-import { FEATURE_LEVEL } from "@d-engine/node";
-import { checkSpaceToReceive, type TransferDisk } from "@d-engine/node/internal";
-import type { Crc32 } from "@d-engine/storage";
-import type { PullProgress } from "../peers/snapshot-pull.js";
-import { pullSnapshot } from "../peers/snapshot-puller.js";
-import type { Dial } from "../wire/dial.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type {
+  NodeIdentity,
+  OpenedStorage,
+  RecoveryProgress,
+} from "../../../raft/ports/storage-engine.ts";
+import type { Crc32 } from "../../../store/storage/crc32.ts";
+import {
+  checkSpaceToReceive,
+  type TransferDisk,
+} from "../../node/driver/snapshots/transfer-space.ts";
+import { FEATURE_LEVEL } from "../../node/kv-node/feature-gate.ts";
+import type { PeerProof } from "../../node/members/peer-proof.ts";
+import type { PullProgress } from "../peers/snapshot-pull.ts";
+import { pullSnapshot } from "../peers/snapshot-puller.ts";
+import type { Dial } from "../wire/dial.ts";
 
 export interface FirstSnapshotOptions {
   readonly storage: OpenedStorage;

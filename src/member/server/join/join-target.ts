@@ -1,12 +1,13 @@
 /** Compares the cluster that `join` leads to with the one that a used directory belongs to. */
-import { EngineError, silentLogger } from "@d-engine/core";
-import { isSameAddress } from "@d-engine/node";
-import { clusterAt } from "@d-engine/node/internal";
-import { ProcessRef } from "../process-ref.js";
-import { NodeSecurity } from "../security/node-security.js";
-import { joinTransport } from "../security/outbound.js";
-import { ENGINE_DEFAULTS, type ResolvedSettings } from "../settings/options.js";
-import { isUnjoined, type StoredMember } from "./directory-fit.js";
+import { EngineError } from "../../../base/errors.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import { clusterAt } from "../../node/joining/join-caller.ts";
+import { isSameAddress } from "../../node/members/member-place.ts";
+import { ProcessRef } from "../process-ref.ts";
+import { NodeSecurity } from "../security/node-security.ts";
+import { joinTransport } from "../security/outbound.ts";
+import { ENGINE_DEFAULTS, type ResolvedSettings } from "../settings/options.ts";
+import { isUnjoined, type StoredMember } from "./directory-fit.ts";
 
 /**
  * Decides whether a single node may run alone although its settings name other members. A rescued

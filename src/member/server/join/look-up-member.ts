@@ -1,10 +1,10 @@
-import { silentLogger } from "@d-engine/core";
-import { type FindMemberOptions, findAddedMember } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { ProcessRef } from "../process-ref.js";
-import { NodeSecurity, type TlsUse } from "../security/node-security.js";
-import { joinTransport } from "../security/outbound.js";
-import { SECURITY_DEFAULTS, type SecuritySettings } from "../security/security-settings.js";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { type FindMemberOptions, findAddedMember } from "../../node/joining/find-added-member.ts";
+import { ProcessRef } from "../process-ref.ts";
+import { NodeSecurity, type TlsUse } from "../security/node-security.ts";
+import { joinTransport } from "../security/outbound.ts";
+import { SECURITY_DEFAULTS, type SecuritySettings } from "../security/security-settings.ts";
 
 /** Runs `findAddedMember` over the network, before the node has started. @internal */
 export async function lookUpMember(

@@ -1,13 +1,17 @@
-import type { NodeIdentity, OpenedStorage, Term } from "@d-engine/core";
-import { claimMemberSlot, greeter, type Joined, type MemberSlotSetup } from "@d-engine/node";
-import { type FileSystem, nodeClock } from "@d-engine/storage";
+import type { Term } from "../../../base/ids.ts";
+import type { NodeIdentity, OpenedStorage } from "../../../raft/ports/storage-engine.ts";
+import type { FileSystem } from "../../../store/storage/file-system.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { claimMemberSlot, type MemberSlotSetup } from "../../node/joining/claim-member-slot.ts";
+import type { Joined } from "../../node/joining/join-cluster.ts";
+import { greeter } from "../../node/members/greeter.ts";
 import {
   forgetPendingJoin,
   knownPendingInstance,
   pendingInstanceId,
-} from "../bootstrap/pending-join.js";
-import { ProcessRef } from "../process-ref.js";
-import type { Dial } from "../wire/dial.js";
+} from "../bootstrap/pending-join.ts";
+import { ProcessRef } from "../process-ref.ts";
+import type { Dial } from "../wire/dial.ts";
 
 export interface RejoinSetup
   extends Pick<

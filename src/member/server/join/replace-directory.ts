@@ -1,13 +1,13 @@
-import type { NodeIdentity } from "@d-engine/core";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { removeTree } from "../../../store/storage/directory/remove-tree.ts";
+import type { FileSystem } from "../../../store/storage/file-system.ts";
+import { nodeFileSystem } from "../../../store/storage/node/node-file-system.ts";
 import {
-  type DirectoryRepair,
-  type FileSystem,
-  nodeFileSystem,
   openDirectoryRepair,
   openFileStorage,
-} from "@d-engine/storage";
-import { removeTree } from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "../settings/options.js";
+} from "../../../store/storage/node/open-file-storage.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import type { ResolvedSettings } from "../settings/options.ts";
 
 export interface DirectoryFiles {
   readonly directory: string;

@@ -1,17 +1,18 @@
-import { silentLogger } from "@d-engine/core";
-import type { KvStateMachine } from "@d-engine/kv";
-import { openDirectoryRepair } from "@d-engine/storage";
-import { type OwnedDirectory, removeTree } from "@d-engine/storage/internal";
-import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import { pendingInstanceId } from "../bootstrap/pending-join.js";
-import { loadNewest } from "../repair/load-newest.js";
-import { NodeSecurity } from "../security/node-security.js";
-import type { ResolvedSettings } from "../settings/options.js";
-import type { StartSurroundings } from "../settings/start-hooks.js";
-import { askToJoin } from "./ask-to-join.js";
-import type { StoredMember } from "./directory-fit.js";
-import { separateStoreError, staysAlone } from "./join-target.js";
-import { replaceLocked } from "./replace-directory.js";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { removeTree } from "../../../store/storage/directory/remove-tree.ts";
+import { openDirectoryRepair } from "../../../store/storage/node/open-file-storage.ts";
+import type { OwnedDirectory } from "../../../store/storage/node/owned-directory.ts";
+import { bootstrapIdentity } from "../bootstrap/initial-cluster.ts";
+import { pendingInstanceId } from "../bootstrap/pending-join.ts";
+import { loadNewest } from "../repair/load-newest.ts";
+import { NodeSecurity } from "../security/node-security.ts";
+import type { ResolvedSettings } from "../settings/options.ts";
+import type { StartSurroundings } from "../settings/start-hooks.ts";
+import { askToJoin } from "./ask-to-join.ts";
+import type { StoredMember } from "./directory-fit.ts";
+import { separateStoreError, staysAlone } from "./join-target.ts";
+import { replaceLocked } from "./replace-directory.ts";
 
 /** The keys that idle workers and schedules write, and write again in any other store. */
 const bookkeeping =

@@ -1,17 +1,16 @@
-import {
-  EngineError,
-  isEngineError,
-  type Member,
-  type NodeIdentity,
-  silentLogger,
-} from "@d-engine/core";
-import { type GivenAddress, type JoinOptions, joinCluster, TRUST_ADVICE } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { forgetPendingJoin, pendingInstanceId } from "../bootstrap/pending-join.js";
-import { ProcessRef } from "../process-ref.js";
-import type { ResolvedSettings } from "../settings/options.js";
-import type { StartHooks } from "../settings/start-hooks.js";
-import { type DirectoryFiles, replaceDirectory } from "./replace-directory.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { type JoinOptions, joinCluster } from "../../node/joining/join-cluster.ts";
+import type { GivenAddress } from "../../node/members/member-search.ts";
+import { TRUST_ADVICE } from "../../node/members/rejoin-required.ts";
+import { forgetPendingJoin, pendingInstanceId } from "../bootstrap/pending-join.ts";
+import { ProcessRef } from "../process-ref.ts";
+import type { ResolvedSettings } from "../settings/options.ts";
+import type { StartHooks } from "../settings/start-hooks.ts";
+import { type DirectoryFiles, replaceDirectory } from "./replace-directory.ts";
 
 /** The connection options and settings that a node needs to rejoin its cluster. */
 export interface ReturnSetup extends Pick<JoinOptions, "connect" | "secret"> {

@@ -1,11 +1,12 @@
 /** `startGrpcServer` with the shapes of options that earlier releases accepted. */
 import type { SecureContextOptions, TlsOptions } from "node:tls";
-import { realTime, silentLogger } from "@d-engine/core";
-import * as current from "../services/grpc-server.js";
-import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.js";
-import { type NodePorts, type NodePortsOptions, nodePorts } from "../wire/node-ports.js";
-import { newPortMetrics, type PortMetrics } from "../wire/port-metrics.js";
-import type { ListenerTls } from "../wire/tls-types.js";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import * as current from "../services/grpc-server.ts";
+import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.ts";
+import { type NodePorts, type NodePortsOptions, nodePorts } from "../wire/node-ports.ts";
+import { newPortMetrics, type PortMetrics } from "../wire/port-metrics.ts";
+import type { ListenerTls } from "../wire/tls-types.ts";
 
 export interface GrpcServerOptions extends Omit<current.GrpcServerOptions, "security" | "ports"> {
   /** @defaultValue plaintext, with no cluster secret required to join */

@@ -3,5 +3,5 @@
 export {
   /** @deprecated Use `ProcessRef`. */
   ProcessRef as KeepAlive,
-} from "../process-ref.js";
-export { type GrpcServerOptions, startGrpcServer } from "./grpc-server.js";
+} from "../process-ref.ts";
+export { type GrpcServerOptions, startGrpcServer } from "./grpc-server.ts";

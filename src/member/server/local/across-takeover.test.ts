@@ -1,7 +1,8 @@
-import { type Clock, EngineError } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { acrossTakeover } from "./across-takeover.js";
-import { SlowCalls } from "./slow-calls.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { acrossTakeover } from "./across-takeover.ts";
+import { SlowCalls } from "./slow-calls.ts";
 
 it.each([
   { name: "its caller was blocked", calls: 4 },

@@ -1,6 +1,6 @@
-import { isEngineError } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { blocksCounted } from "./slow-calls.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { blocksCounted } from "./slow-calls.ts";
 
 /** A process that keeps blocking must still learn that there is no host. */
 const repeatsAfterBlocksMax = 3;

@@ -1,6 +1,6 @@
-import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
-import { CallQueue } from "./call-queue.js";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { CallQueue } from "./call-queue.ts";
 
 /** A queue whose calls stay in flight until the test answers them. */
 function heldCalls(max: number) {

@@ -1,8 +1,8 @@
-import type { CallOptions } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import { BackpressureQueue, QUEUE_LIMITS } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { ProcessRef } from "../process-ref.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { CallOptions } from "../../../client/api/client-types.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { BackpressureQueue, QUEUE_LIMITS } from "../../node/kv-node/backpressure-queue.ts";
+import { ProcessRef } from "../process-ref.ts";
 
 /** Limits the calls in flight, and queues the others like the client of an embedded engine. */
 export class CallQueue {

@@ -1,7 +1,13 @@
 import { basename, join } from "node:path";
-import { isEngineError, type Logger, type Timer } from "@d-engine/core";
-import { type LocalSystem, localSystem } from "@d-engine/storage";
-import { probeSocket, processExists } from "@d-engine/storage/internal";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import {
+  type LocalSystem,
+  localSystem,
+  processExists,
+} from "../../../store/storage/node/local-system.ts";
+import { probeSocket } from "../../../store/storage/node/probe-socket.ts";
 import {
   guestEnding,
   type LeaseList,
@@ -9,8 +15,8 @@ import {
   leasesEnding,
   ownHeader,
   readLeaseList,
-} from "./lease-list.js";
-import { renewalPath } from "./standby/renewal-file.js";
+} from "./lease-list.ts";
+import { renewalPath } from "./standby/renewal-file.ts";
 
 export interface DeadGuestsSetup {
   readonly lockDirectory: string;

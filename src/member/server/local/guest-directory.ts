@@ -1,15 +1,16 @@
-import type { NodeIdentity } from "@d-engine/core";
-import { type LocalSystem, nodeFileSystem, tableCrc32 } from "@d-engine/storage";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { tableCrc32 } from "../../../store/storage/crc32.ts";
+import { LOCK_NAME } from "../../../store/storage/directory/data-directory.ts";
+import { readIdentity } from "../../../store/storage/directory/identity-file.ts";
+import type { LocalSystem } from "../../../store/storage/node/local-system.ts";
+import { nodeFileSystem } from "../../../store/storage/node/node-file-system.ts";
 import {
   type DirectoryRef,
-  errnoOf,
-  LOCK_NAME,
   PinnedDirectory,
-  PinnedStore,
-  readIdentity,
-  storageError,
-} from "@d-engine/storage/internal";
-import { type GuestLink, guestLink } from "./guest-link.js";
+} from "../../../store/storage/node/pinned-directory.ts";
+import { PinnedStore } from "../../../store/storage/node/pinned-store.ts";
+import { errnoOf, storageError } from "../../../store/storage/storage-errors.ts";
+import { type GuestLink, guestLink } from "./guest-link.ts";
 
 /** One process's handle on a shared data directory. It stays valid across host changes. */
 export interface GuestDirectory {

@@ -1,19 +1,22 @@
 import { resolve } from "node:path";
-import { type ClusterAdmin, connectAdmin, type RemoteClient } from "@d-engine/client";
+import { isEngineError } from "../../../base/errors.ts";
+import type { ClusterAdmin } from "../../../client/api/admin/cluster-admin.ts";
 import {
-  AdminCaller,
-  type ClientPorts,
-  connectLazilyOver,
-  NodeConnections,
   type ResolvedConnectOptions,
   resolveConnectOptions,
-  socketPorts,
-} from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { socketPlace } from "@d-engine/rpc/http2";
-import { nodeClock } from "@d-engine/storage";
-import { HOST_SOCKET_NAME, PinnedDirectory } from "@d-engine/storage/internal";
-import { FrameTransport } from "./frames/frame-transport.js";
+} from "../../../client/connections/connect-options.ts";
+import { socketPorts } from "../../../client/connections/default-ports.ts";
+import { NodeConnections } from "../../../client/connections/node-connections.ts";
+import { AdminCaller } from "../../../client/remote/admin/admin-caller.ts";
+import { connectAdmin } from "../../../client/remote/admin/remote-admin.ts";
+import { connectLazilyOver } from "../../../client/remote/connect.ts";
+import type { ClientPorts } from "../../../client/remote/remote-backend.ts";
+import type { RemoteClient } from "../../../client/remote/remote-client.ts";
+import { HOST_SOCKET_NAME } from "../../../store/storage/node/held-lock.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { PinnedDirectory } from "../../../store/storage/node/pinned-directory.ts";
+import { socketPlace } from "../../../wire/rpc/client/socket-place.ts";
+import { FrameTransport } from "./frames/frame-transport.ts";
 
 const int32Max = 2 ** 31 - 1;
 

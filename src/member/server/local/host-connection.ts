@@ -1,19 +1,18 @@
-import type { CallOptions, ClientSession, RemoteClient } from "@d-engine/client";
-import {
-  type Backend,
-  BackendClient,
-  backendOver,
-  PrimaryClient,
-  type Standby,
-} from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { acrossTakeover } from "./across-takeover.js";
-import { CallQueue } from "./call-queue.js";
-import { HostSession } from "./host-session.js";
-import { ProcessHolds } from "./process-holds.js";
-import { SlowCalls } from "./slow-calls.js";
-import { WriteQueue, type WriteRoute } from "./write-queue.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { CallOptions } from "../../../client/api/client-types.ts";
+import { type Backend, backendOver } from "../../../client/api/kv/backend.ts";
+import { BackendClient } from "../../../client/api/kv/backend-client.ts";
+import type { Standby } from "../../../client/api/kv/standby.ts";
+import type { ClientSession } from "../../../client/api/sessions/client-session.ts";
+import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
+import type { RemoteClient } from "../../../client/remote/remote-client.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { acrossTakeover } from "./across-takeover.ts";
+import { CallQueue } from "./call-queue.ts";
+import { HostSession } from "./host-session.ts";
+import { ProcessHolds } from "./process-holds.ts";
+import { SlowCalls } from "./slow-calls.ts";
+import { WriteQueue, type WriteRoute } from "./write-queue.ts";
 
 const readsInFlightMax = 5_000;
 

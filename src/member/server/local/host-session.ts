@@ -1,13 +1,12 @@
-import { type ClientSession, SESSION_DEFAULTS } from "@d-engine/client";
-import {
-  type AbstractKvClient,
-  type KvWriteOutcome,
-  LazySession,
-  notSent,
-  probe,
-} from "@d-engine/client/internal";
-import type { SessionMark } from "@d-engine/codec";
-import type { Clock, EngineError } from "@d-engine/core";
+import type { EngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import type { KvWriteOutcome } from "../../../client/api/kv/kv-port.ts";
+import type { ClientSession } from "../../../client/api/sessions/client-session.ts";
+import { LazySession, notSent } from "../../../client/api/sessions/lazy-session.ts";
+import { probe } from "../../../client/api/sessions/probe.ts";
+import { SESSION_DEFAULTS } from "../../../client/api/sessions/session-options.ts";
+import type { SessionMark } from "../../../wire/codec/kv-command.ts";
 
 /*
  * A process's first session closes right after its writes, so that a script leaves nothing behind.

@@ -1,6 +1,7 @@
 import type { Server } from "node:net";
-import { type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
-import { HOST_SOCKET_NAME } from "@d-engine/storage/internal";
+import { HOST_SOCKET_NAME } from "../../../store/storage/node/held-lock.ts";
+import { type LocalSystem, localSystem } from "../../../store/storage/node/local-system.ts";
+import { NamedSocket } from "../../../store/storage/node/named-socket.ts";
 
 /** The socket on which the host serves guests. Only the lock holder may create or remove it. */
 export class HostSocket {

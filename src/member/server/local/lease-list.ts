@@ -1,6 +1,8 @@
 import { readlinkSync } from "node:fs";
-import type { LocalSystem } from "@d-engine/storage";
-import { bestEffort, errnoOf, thisMachine } from "@d-engine/storage/internal";
+import { bestEffort } from "../../../store/storage/node/at-exit.ts";
+import type { LocalSystem } from "../../../store/storage/node/local-system.ts";
+import { thisMachine } from "../../../store/storage/node/this-machine.ts";
+import { errnoOf } from "../../../store/storage/storage-errors.ts";
 
 /*
  * Each process that shares a data directory has a socket `lock/ID.guest`, which lives as long as it does.

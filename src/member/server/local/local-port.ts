@@ -1,12 +1,13 @@
 import type { Server, Socket } from "node:net";
-import { type BugListener, PROGRAM } from "@d-engine/node";
-import type { LocalSystem } from "@d-engine/storage";
-import type { ControlPort } from "../control/control-calls.js";
-import { controlService } from "../control/control-service.js";
-import { type ServingOptions, serveNode } from "../services/grpc-server.js";
-import type { NodePorts } from "../wire/node-ports.js";
-import { FramePort } from "./frames/frame-port.js";
-import { HostSocket } from "./host-socket.js";
+import type { LocalSystem } from "../../../store/storage/node/local-system.ts";
+import { PROGRAM } from "../../node/kv-node/caller.ts";
+import type { BugListener } from "../../node/streams/served-call.ts";
+import type { ControlPort } from "../control/control-calls.ts";
+import { controlService } from "../control/control-service.ts";
+import { type ServingOptions, serveNode } from "../services/grpc-server.ts";
+import type { NodePorts } from "../wire/node-ports.ts";
+import { FramePort } from "./frames/frame-port.ts";
+import { HostSocket } from "./host-socket.ts";
 
 export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "security" | "limits"> {
   readonly ports: NodePorts;

@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { COUNTER_LEVEL, EXCHANGE_LEVEL } from "@d-engine/kv/internal";
-import type { LocalSystem } from "@d-engine/storage";
-import { bestEffort, errnoOf, probeSocket, processExists } from "@d-engine/storage/internal";
+import { EngineError } from "../../../base/errors.ts";
+import { COUNTER_LEVEL, EXCHANGE_LEVEL } from "../../../store/kv/commands.ts";
+import { bestEffort } from "../../../store/storage/node/at-exit.ts";
+import { type LocalSystem, processExists } from "../../../store/storage/node/local-system.ts";
+import { probeSocket } from "../../../store/storage/node/probe-socket.ts";
+import { errnoOf } from "../../../store/storage/storage-errors.ts";
 import {
   guestEnding,
   isOlderGuestId,
@@ -12,7 +14,7 @@ import {
   parseHeader,
   predatesCounters,
   readLeaseList,
-} from "./lease-list.js";
+} from "./lease-list.ts";
 
 /**
  * Refuses the first exchange or addition while a process that cannot apply it shares the directory,

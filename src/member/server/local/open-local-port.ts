@@ -1,13 +1,14 @@
 import { resolve } from "node:path";
-import { ForwardingNode } from "@d-engine/node";
-import { localSystem, nodeClock } from "@d-engine/storage";
-import { LOCK_NAME } from "@d-engine/storage/internal";
-import type { ControlPort } from "../control/control-calls.js";
-import { nodeClient, sharedPeersOf } from "../node-client.js";
-import type { StartedKvNode } from "../started-kv-node.js";
-import { DeadGuests } from "./dead-guests.js";
-import { LocalPort } from "./local-port.js";
-import { RenewalRelay } from "./standby/renewal-relay.js";
+import { LOCK_NAME } from "../../../store/storage/directory/data-directory.ts";
+import { localSystem } from "../../../store/storage/node/local-system.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { ForwardingNode } from "../../node/clients/forwarding-node.ts";
+import type { ControlPort } from "../control/control-calls.ts";
+import { nodeClient, sharedPeersOf } from "../node-client.ts";
+import type { StartedKvNode } from "../started-kv-node.ts";
+import { DeadGuests } from "./dead-guests.ts";
+import { LocalPort } from "./local-port.ts";
+import { RenewalRelay } from "./standby/renewal-relay.ts";
 
 /** Leaves time for another attempt, if the leader has gone silent. */
 const relayTimeoutMs = 1_500;

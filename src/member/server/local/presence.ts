@@ -1,14 +1,16 @@
 import { closeSync, constants, openSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { filesSync } from "@d-engine/platform/internal";
-import { isDead, type LocalSystem, localSystem, NamedSocket } from "@d-engine/storage";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { atExit, bestEffort } from "../../../store/storage/node/at-exit.ts";
 import {
-  atExit,
-  bestEffort,
+  type LocalSystem,
+  localSystem,
   platformOf,
-  removeSocketSync,
-  replaceFileSync,
-} from "@d-engine/storage/internal";
+} from "../../../store/storage/node/local-system.ts";
+import { removeSocketSync } from "../../../store/storage/node/lock-pointer.ts";
+import { NamedSocket } from "../../../store/storage/node/named-socket.ts";
+import { isDead } from "../../../store/storage/node/probe-socket.ts";
+import { replaceFileSync } from "../../../store/storage/node/replace-file.ts";
 import {
   drawGuestId,
   formatLeaseList,
@@ -16,7 +18,7 @@ import {
   type ListHeader,
   leasesEnding,
   ownHeader,
-} from "./lease-list.js";
+} from "./lease-list.ts";
 
 /** The lease file is compacted once it has more than this many stale lines. */
 const staleLinesMax = 1_000;

@@ -1,4 +1,5 @@
-import { type RealTimer, realTime, type Timer } from "@d-engine/core";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { type RealTimer, realTime } from "../../../base/timing/real-time.ts";
 
 const timerMsMax = 2 ** 31 - 1;
 

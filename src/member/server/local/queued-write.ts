@@ -1,6 +1,6 @@
-import type { ClientSession } from "@d-engine/client";
-import type { KvWriteOutcome, WriteOptions } from "@d-engine/client/internal";
-import type { EngineError } from "@d-engine/core";
+import type { EngineError } from "../../../base/errors.ts";
+import type { KvWriteOutcome, WriteOptions } from "../../../client/api/kv/kv-port.ts";
+import type { ClientSession } from "../../../client/api/sessions/client-session.ts";
 
 export type Finish<T> = (outcome: KvWriteOutcome) => T;
 

@@ -1,6 +1,10 @@
-import { appendStamp, encodeKvWrite, encodePut, Slab, withSession } from "@d-engine/codec";
-import { invariant, type LogIndex } from "@d-engine/core";
-import { KvStateMachine, type WriteOutcome } from "@d-engine/kv";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../../store/kv/write-outcome.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite, withSession } from "../../../wire/codec/write-marks.ts";
 
 /**
  * Applies a guest's usual first writes to a store that is then thrown away. V8 compiles a function on

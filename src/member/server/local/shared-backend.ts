@@ -1,38 +1,36 @@
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type { ClusterMembers } from "../../../client/api/admin/cluster-admin.ts";
+import { briefCopy } from "../../../client/api/argument-bytes.ts";
 import type {
   Bytes,
   CallOptions,
-  ClusterMembers,
-  KeySelection,
-  Lease,
   MemberInfo,
   ReadOptions,
   ScanResult,
-  Watch,
   WatchMembershipOptions,
-  WatchOptions,
-} from "@d-engine/client";
-import {
-  type AbstractKvClient,
-  type Backend,
-  BackendClient,
-  briefCopy,
-  type KvWriteOutcome,
-  type MembershipStream,
-  type ReservedWrite,
-  restacked,
-  type Standby,
-  type StreamOwner,
-  type Values,
-  type WriteOptions,
-  type WriteOrder,
-} from "@d-engine/client/internal";
-import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import { EngineError, isEngineError, type NodeId } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { callHost } from "../control/control-service.js";
-import { ProcessRef } from "../process-ref.js";
-import type { GuestLink } from "./guest-link.js";
-import type { HostConnection } from "./host-connection.js";
+} from "../../../client/api/client-types.ts";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import type { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import type { Backend, MembershipStream, Values } from "../../../client/api/kv/backend.ts";
+import { BackendClient } from "../../../client/api/kv/backend-client.ts";
+import type {
+  KvWriteOutcome,
+  ReservedWrite,
+  WriteOptions,
+  WriteOrder,
+} from "../../../client/api/kv/kv-port.ts";
+import type { Lease } from "../../../client/api/kv/lease.ts";
+import type { Standby } from "../../../client/api/kv/standby.ts";
+import type { StreamOwner } from "../../../client/api/single-reader.ts";
+import { restacked } from "../../../client/api/traced.ts";
+import type { Watch, WatchOptions } from "../../../client/api/watch-types.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { callHost } from "../control/control-service.ts";
+import { ProcessRef } from "../process-ref.ts";
+import type { GuestLink } from "./guest-link.ts";
+import type { HostConnection } from "./host-connection.ts";
 
 /** The state of a shared engine that its clients depend on. */
 export interface SharedSurroundings {

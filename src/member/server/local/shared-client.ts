@@ -1,22 +1,17 @@
-import type {
-  CallOptions,
-  ClientSession,
-  GrantOptions,
-  Lease,
-  RemoteClient,
-  SessionOptions,
-} from "@d-engine/client";
-import {
-  type KvOutcome,
-  type KvWriteOutcome,
-  PrimaryClient,
-  type WriteOptions,
-  writeOutcome,
-} from "@d-engine/client/internal";
-import { encodeKvWrite, type KvCommand, type LeasePutCommand } from "@d-engine/codec";
-import type { EngineError } from "@d-engine/core";
-import { HostConnection } from "./host-connection.js";
-import { SharedBackend, type SharedSurroundings } from "./shared-backend.js";
+import type { EngineError } from "../../../base/errors.ts";
+import type { CallOptions } from "../../../client/api/client-types.ts";
+import { writeOutcome } from "../../../client/api/kv/encoding-client.ts";
+import type { KvOutcome, KvWriteOutcome, WriteOptions } from "../../../client/api/kv/kv-port.ts";
+import type { GrantOptions, Lease } from "../../../client/api/kv/lease.ts";
+import type { ClientSession } from "../../../client/api/sessions/client-session.ts";
+import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
+import type { SessionOptions } from "../../../client/api/sessions/session-options.ts";
+import type { RemoteClient } from "../../../client/remote/remote-client.ts";
+import type { KvCommand } from "../../../wire/codec/kv-command.ts";
+import type { LeasePutCommand } from "../../../wire/codec/put-command.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { HostConnection } from "./host-connection.ts";
+import { SharedBackend, type SharedSurroundings } from "./shared-backend.ts";
 
 /** The client of a shared engine. It ties its leases and sessions to this process. */
 export class SharedClient extends PrimaryClient {

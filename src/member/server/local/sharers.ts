@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { LocalSystem } from "@d-engine/storage";
-import { probeSocket } from "@d-engine/storage/internal";
-import { guestEnding, type ListHeader, leasesEnding, readLeaseList } from "./lease-list.js";
+import type { LocalSystem } from "../../../store/storage/node/local-system.ts";
+import { probeSocket } from "../../../store/storage/node/probe-socket.ts";
+import { guestEnding, type ListHeader, leasesEnding, readLeaseList } from "./lease-list.ts";
 
 /** A process that uses a shared directory. */
 export interface Sharer extends Pick<ListHeader, "listens" | "backsUp" | "lostSettings"> {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { SlowCalls } from "./slow-calls.js";
+import { VirtualClock } from "../../node/driver/testing/virtual-clock.ts";
+import { SlowCalls } from "./slow-calls.ts";
 
 it("reports a call that waits for two seconds while later calls finish", async () => {
   const clock = new VirtualClock();

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
 
 /** Calls that began at about the same time. */
 export interface CallGroup {

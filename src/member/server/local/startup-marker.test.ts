@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { followStartup } from "./startup-marker.js";
+import { VirtualClock } from "../../node/driver/testing/virtual-clock.ts";
+import { followStartup } from "./startup-marker.ts";
 
 /** Follows a marker whose text at each time is `textAt(ms)`. Returns the reported pauses. */
 async function pausesOf(textAt: (ms: number) => string): Promise<[number, number][]> {

@@ -1,9 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
-import { type Clock, sleep } from "@d-engine/core";
-import { filesSync } from "@d-engine/platform/internal";
-import type { LocalSystem } from "@d-engine/storage";
-import { bestEffort } from "@d-engine/storage/internal";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { bestEffort } from "../../../store/storage/node/at-exit.ts";
+import type { LocalSystem } from "../../../store/storage/node/local-system.ts";
 
 /*
  * While a new host loads the store, cluster time stands still and no lease can expire. The host

@@ -1,7 +1,7 @@
 import { readlinkSync } from "node:fs";
-import type { LocalSystem } from "@d-engine/storage";
-import { bestEffort, platformOf } from "@d-engine/storage/internal";
-import type { GuestDirectory } from "./guest-directory.js";
+import { bestEffort } from "../../../store/storage/node/at-exit.ts";
+import { type LocalSystem, platformOf } from "../../../store/storage/node/local-system.ts";
+import type { GuestDirectory } from "./guest-directory.ts";
 
 /**
  * Whether a signal such as SIGSTOP or Ctrl-Z has stopped a process. Only Linux shows that. For a pid

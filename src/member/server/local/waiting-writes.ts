@@ -1,5 +1,6 @@
-import { Fifo, QUEUE_LIMITS } from "@d-engine/node";
-import type { QueuedWrite } from "./queued-write.js";
+import { Fifo } from "../../node/driver/fifo.ts";
+import { QUEUE_LIMITS } from "../../node/kv-node/backpressure-queue.ts";
+import type { QueuedWrite } from "./queued-write.ts";
 
 /** The writes that wait to be sent, in the order of their calls. */
 export class WaitingWrites {

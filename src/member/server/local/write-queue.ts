@@ -1,24 +1,27 @@
-import { type ClientSession, SESSION_DEFAULTS } from "@d-engine/client";
-import {
-  type AbstractKvClient,
-  Alarm,
-  type Backend,
-  BackendClient,
-  isStoreFull,
-  type KvWriteOutcome,
-  RETRY_PAUSE_MAX_MS,
-  type ReservedWrite,
-  retriesAfter,
-  type WriteOptions,
-  writeOutcome,
-} from "@d-engine/client/internal";
-import { Slab, withSession } from "@d-engine/codec";
-import { type Clock, checkTimeout, EngineError, isEngineError, sleep } from "@d-engine/core";
-import { Fifo } from "@d-engine/node";
-import type { HostSession } from "./host-session.js";
-import { type Finish, QueuedWrite, type WriteTiming } from "./queued-write.js";
-import { blocksCounted } from "./slow-calls.js";
-import { WaitingWrites } from "./waiting-writes.js";
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { AbstractKvClient } from "../../../client/api/kv/abstract-kv-client.ts";
+import type { Backend } from "../../../client/api/kv/backend.ts";
+import { BackendClient } from "../../../client/api/kv/backend-client.ts";
+import { writeOutcome } from "../../../client/api/kv/encoding-client.ts";
+import type {
+  KvWriteOutcome,
+  ReservedWrite,
+  WriteOptions,
+} from "../../../client/api/kv/kv-port.ts";
+import { isStoreFull, RETRY_PAUSE_MAX_MS, retriesAfter } from "../../../client/api/retry.ts";
+import type { ClientSession } from "../../../client/api/sessions/client-session.ts";
+import { SESSION_DEFAULTS } from "../../../client/api/sessions/session-options.ts";
+import { Alarm } from "../../../client/connections/operations/alarm.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { withSession } from "../../../wire/codec/write-marks.ts";
+import { Fifo } from "../../node/driver/fifo.ts";
+import type { HostSession } from "./host-session.ts";
+import { type Finish, QueuedWrite, type WriteTiming } from "./queued-write.ts";
+import { blocksCounted } from "./slow-calls.ts";
+import { WaitingWrites } from "./waiting-writes.ts";
 
 /** The state of a shared engine that decides where its writes go. */
 export interface WriteRoute {

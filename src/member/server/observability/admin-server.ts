@@ -1,15 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AddressInfo, createServer, type Server } from "node:net";
-import { EngineError } from "@d-engine/core";
-import type { Health } from "@d-engine/node";
-import { parseHostPort } from "@d-engine/rpc";
-import { nodeClock } from "@d-engine/storage";
-import type { StartedKvNode } from "../started-kv-node.js";
-import { Http1Server } from "../wire/http1/http1-server.js";
-import { RequestTurns } from "../wire/request-turns.js";
-import type { GaugeReading } from "./metric-row.js";
-import { NodeRegistry } from "./node-registry.js";
-import { type NodeReading, readNode } from "./observed-node.js";
+import { EngineError } from "../../../base/errors.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import type { Health } from "../../node/driver/condition/health.ts";
+import type { StartedKvNode } from "../started-kv-node.ts";
+import { Http1Server } from "../wire/http1/http1-server.ts";
+import { RequestTurns } from "../wire/request-turns.ts";
+import type { GaugeReading } from "./metric-row.ts";
+import { NodeRegistry } from "./node-registry.ts";
+import { type NodeReading, readNode } from "./observed-node.ts";
 
 export interface AdminServerOptions {
   readonly started: StartedKvNode;

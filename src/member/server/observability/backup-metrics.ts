@@ -1,4 +1,4 @@
-import { counter, gauge, type MetricRow, optional } from "./metric-row.js";
+import { counter, gauge, type MetricRow, optional } from "./metric-row.ts";
 
 const RESULTS = ["saved", "unchanged", "failed"] as const;
 const PIECE_RESULTS = [

@@ -1,9 +1,12 @@
 import { resolve } from "node:path";
-import { isEngineError, type Logger, silentLogger } from "@d-engine/core";
-import { shellWord } from "@d-engine/core/internal";
-import { DamageList } from "@d-engine/kv/internal";
-import { type DamageReporter, damageReport } from "@d-engine/node/internal";
-import { type OwnedDirectory, withRecordedDamage } from "@d-engine/storage/internal";
+import { isEngineError } from "../../../base/errors.ts";
+import { type Logger, silentLogger } from "../../../base/ports/logger.ts";
+import { shellWord } from "../../../base/shell-word.ts";
+import { DamageList } from "../../../store/kv/pages/damage-list.ts";
+import type { OwnedDirectory } from "../../../store/storage/node/owned-directory.ts";
+import { withRecordedDamage } from "../../../store/storage/node/recorded-damage.ts";
+import { damageReport } from "../../node/driver/condition/damage-monitor.ts";
+import type { DamageReporter } from "../../node/driver/driver-setup.ts";
 
 /** Shows damage to a program without a logger, and stops the guests of a host that it has stopped. */
 export function damageReporter(

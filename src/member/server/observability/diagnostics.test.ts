@@ -1,10 +1,10 @@
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { afterEach, describe, expect, it } from "vitest";
-import { put } from "../../../node/src/driver/testing/commands.js";
-import { follow } from "../../../node/src/driver/testing/outcome.js";
-import { followerOf, SnapshotCluster } from "../../../node/src/driver/testing/snapshot-cluster.js";
-import { startLeader } from "../../../node/src/driver/testing/start-kv-node.js";
-import { DIAGNOSTICS_CHANNELS, Diagnostics } from "./diagnostics.js";
+import { put } from "../../node/driver/testing/commands.ts";
+import { follow } from "../../node/driver/testing/outcome.ts";
+import { followerOf, SnapshotCluster } from "../../node/driver/testing/snapshot-cluster.ts";
+import { startLeader } from "../../node/driver/testing/start-kv-node.ts";
+import { DIAGNOSTICS_CHANNELS, Diagnostics } from "./diagnostics.ts";
 
 const source = { nodeId: 1, clusterId: "c".repeat(32) } as never;
 const heard: [unknown, string | symbol][] = [];

@@ -1,8 +1,12 @@
 import { channel } from "node:diagnostics_channel";
-import type { LeaderInfo } from "@d-engine/client";
-import type { LogId, MembershipConfiguration, NodeIdentity, RoleChange } from "@d-engine/core";
-import type { Driver, DriverObserver } from "@d-engine/node";
-import type { RefusedConnection } from "../wire/connection-gate.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { LeaderInfo } from "../../../client/api/client-types.ts";
+import type { RoleChange } from "../../../raft/effects.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import type { Driver } from "../../node/driver/driver.ts";
+import type { DriverObserver } from "../../node/driver/observer.ts";
+import type { RefusedConnection } from "../wire/connection-gate.ts";
 
 /** Identifies the node that published a diagnostics message. */
 export type DiagnosticsSource = Pick<NodeIdentity, "nodeId" | "clusterId">;

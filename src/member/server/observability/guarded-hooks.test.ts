@@ -1,6 +1,6 @@
-import type { Logger } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { guardedHooks, guardedLogger } from "./guarded-hooks.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { guardedHooks, guardedLogger } from "./guarded-hooks.ts";
 
 it("counts lines as dropped when the user's logger throws or rejects", async () => {
   const lines: string[] = [];

@@ -1,5 +1,6 @@
-import type { LogFields, Logger, RecoveryProgress } from "@d-engine/core";
-import { type Level, writeTo } from "./logger-dialects.js";
+import type { LogFields, Logger } from "../../../base/ports/logger.ts";
+import type { RecoveryProgress } from "../../../raft/ports/storage-engine.ts";
+import { type Level, writeTo } from "./logger-dialects.ts";
 
 /** Callbacks that an application can pass when it starts an engine. */
 export interface ProgramHooks {

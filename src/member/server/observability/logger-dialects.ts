@@ -1,4 +1,4 @@
-import type { LogFields, Logger } from "@d-engine/core";
+import type { LogFields, Logger } from "../../../base/ports/logger.ts";
 
 export type Level = "info" | "warn" | "error";
 

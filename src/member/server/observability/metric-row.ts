@@ -1,6 +1,6 @@
-import type { MemorySize } from "@d-engine/kv";
-import type { DriverMetrics } from "@d-engine/node";
-import type { NodeReading } from "./observed-node.js";
+import type { MemorySize } from "../../../store/kv/room/store-memory.ts";
+import type { DriverMetrics } from "../../node/driver/metrics/metrics.ts";
+import type { NodeReading } from "./observed-node.ts";
 
 /** One value of a metric, with the labels that distinguish it from the metric's other values. */
 export interface Sample {

@@ -1,9 +1,9 @@
-import type { RoleKind } from "@d-engine/core";
-import { busyFileRetries } from "@d-engine/platform";
-import { blockingWrites, fileThreads } from "@d-engine/platform/internal";
-import { outgoingConnectionErrors } from "@d-engine/rpc/http2";
-import { VERSION } from "../version.js";
-import { BACKUP_METRICS } from "./backup-metrics.js";
+import { blockingWrites, fileThreads } from "../../../platform/threads/file-calls.ts";
+import { busyFileRetries } from "../../../platform/windows/busy-files.ts";
+import type { RoleKind } from "../../../raft/effects.ts";
+import { outgoingConnectionErrors } from "../../../wire/rpc/http2/connection-errors.ts";
+import { VERSION } from "../version.ts";
+import { BACKUP_METRICS } from "./backup-metrics.ts";
 import {
   byLabel,
   counter,
@@ -12,8 +12,8 @@ import {
   optional,
   perPeer,
   sizeSamples,
-} from "./metric-row.js";
-import { PAGE_METRICS } from "./page-metrics.js";
+} from "./metric-row.ts";
+import { PAGE_METRICS } from "./page-metrics.ts";
 
 const ROLES: readonly RoleKind[] = ["learner", "follower", "preCandidate", "candidate", "leader"];
 

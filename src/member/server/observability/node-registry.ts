@@ -1,4 +1,3 @@
-import type { HistogramReading } from "@d-engine/node";
 import {
   Counter,
   collectDefaultMetrics,
@@ -7,9 +6,10 @@ import {
   type MetricType,
   Registry,
 } from "prom-client";
-import type { GaugeReading, MetricRow } from "./metric-row.js";
-import { HISTOGRAMS, METRICS } from "./metric-table.js";
-import type { NodeReading } from "./observed-node.js";
+import type { HistogramReading } from "../../node/driver/metrics/latency-histogram.ts";
+import type { GaugeReading, MetricRow } from "./metric-row.ts";
+import { HISTOGRAMS, METRICS } from "./metric-table.ts";
+import type { NodeReading } from "./observed-node.ts";
 
 export const METRIC_PREFIX = "d_engine_";
 

@@ -1,22 +1,20 @@
-import type { BackupCounters } from "@d-engine/backup/internal";
-import type { BackupReport } from "@d-engine/client";
-import type { RaftStatus } from "@d-engine/core";
-import type { RoomReading } from "@d-engine/kv";
-import type {
-  DriverMetrics,
-  LatencyReadings,
-  LocalNode,
-  NodeState,
-  WatchMetrics,
-} from "@d-engine/node";
-import type { LogCounters } from "@d-engine/storage";
-import type { AuthMetrics } from "../auth/attempts.js";
-import type { DiskSpaceReading } from "../disk-space.js";
-import type { PeerTransportMetrics } from "../peers/peer-transport.js";
-import type { SecurityMetrics } from "../security/node-security.js";
-import type { StartedKvNode } from "../started-kv-node.js";
-import type { GateMetrics } from "../wire/connection-gate.js";
-import type { PortMetrics } from "../wire/port-metrics.js";
+import type { BackupReport } from "../../../client/api/admin/cluster-admin.ts";
+import type { RaftStatus } from "../../../raft/status.ts";
+import type { RoomReading } from "../../../store/kv/room/memory-quota.ts";
+import type { LogCounters } from "../../../store/storage/log/log-counters.ts";
+import type { BackupCounters } from "../../backup/upload/backed-up-node.ts";
+import type { NodeState } from "../../node/driver/lifecycle.ts";
+import type { LatencyReadings } from "../../node/driver/metrics/latencies.ts";
+import type { DriverMetrics } from "../../node/driver/metrics/metrics.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { WatchMetrics } from "../../node/watch/watch-hub.ts";
+import type { AuthMetrics } from "../auth/attempts.ts";
+import type { DiskSpaceReading } from "../disk-space.ts";
+import type { PeerTransportMetrics } from "../peers/peer-transport.ts";
+import type { SecurityMetrics } from "../security/node-security.ts";
+import type { StartedKvNode } from "../started-kv-node.ts";
+import type { GateMetrics } from "../wire/connection-gate.ts";
+import type { PortMetrics } from "../wire/port-metrics.ts";
 
 /** A point-in-time view of a node's state and counters. Cheap to take. */
 export interface NodeReading {

@@ -1,5 +1,5 @@
-import type { DriverMetrics } from "@d-engine/node";
-import { byLabel, type MetricRow } from "./metric-row.js";
+import type { DriverMetrics } from "../../node/driver/metrics/metrics.ts";
+import { byLabel, type MetricRow } from "./metric-row.ts";
 
 /** Builds a metric of one driver field, which is 0 on a node without page files. */
 function pageMetric(name: string, help: string, field: keyof DriverMetrics): MetricRow {

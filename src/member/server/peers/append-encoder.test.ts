@@ -1,7 +1,7 @@
-import { encodeAppendEntriesRequest } from "@d-engine/codec";
-import type { AppendEntries } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { AppendEncoder } from "./append-encoder.js";
+import type { AppendEntries } from "../../../raft/message.ts";
+import { encodeAppendEntriesRequest } from "../../../wire/codec/append-entries-request.ts";
+import { AppendEncoder } from "./append-encoder.ts";
 
 function request({ term = 2, after = 5, count = 2, leaderCommit = 4, round = 3 } = {}) {
   const entries = Array.from({ length: count }, (_, at) => ({

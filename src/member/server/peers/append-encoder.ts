@@ -1,5 +1,6 @@
-import { encodeAppendEntriesRequest, Slab } from "@d-engine/codec";
-import type { AppendEntries } from "@d-engine/core";
+import type { AppendEntries } from "../../../raft/message.ts";
+import { encodeAppendEntriesRequest } from "../../../wire/codec/append-entries-request.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
 
 /** Encodes a leader's AppendEntries requests. Up-to-date followers share one encoding. */
 export class AppendEncoder {

@@ -1,12 +1,9 @@
-import { encodeAppendEntriesRequest } from "@d-engine/codec";
-import { type AppendEntries, LOG_ORIGIN, type LogIndex } from "@d-engine/core";
-import {
-  CALL_STATUS,
-  type CallChannel,
-  type CallHeaders,
-  type ReceivedHeaders,
-} from "@d-engine/rpc";
-import { PEER_PATHS } from "../wire/peer-methods.js";
+import { LOG_ORIGIN, type LogIndex } from "../../../base/ids.ts";
+import type { AppendEntries } from "../../../raft/message.ts";
+import { encodeAppendEntriesRequest } from "../../../wire/codec/append-entries-request.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallChannel, CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import { PEER_PATHS } from "../wire/peer-methods.ts";
 
 export interface HeartbeatChannelOptions {
   /** Opens a dedicated connection. On a shared one, heartbeats would queue behind other data. */

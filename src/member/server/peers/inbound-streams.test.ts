@@ -1,7 +1,7 @@
-import { nodeId } from "@d-engine/core";
-import type { ServedCall } from "@d-engine/node";
 import { beforeEach, describe, expect, it } from "vitest";
-import { InboundStreams } from "./inbound-streams.js";
+import { nodeId } from "../../../base/ids.ts";
+import type { ServedCall } from "../../node/streams/served-call.ts";
+import { InboundStreams } from "./inbound-streams.ts";
 
 const two = nodeId(2);
 const answer = new Uint8Array(60);

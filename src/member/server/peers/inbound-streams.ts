@@ -1,5 +1,5 @@
-import type { NodeId } from "@d-engine/core";
-import type { ServedCall } from "@d-engine/node";
+import type { NodeId } from "../../../base/ids.ts";
+import type { ServedCall } from "../../node/streams/served-call.ts";
 
 interface Registered {
   readonly stream: ServedCall;

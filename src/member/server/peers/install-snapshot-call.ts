@@ -1,9 +1,15 @@
-import type { InstallSnapshot, InstallSnapshotResponse, NodeId } from "@d-engine/core";
-import { type ServedCall, type ServedStream, type ServeStream, StatusError } from "@d-engine/node";
-import { InstallWindow } from "./install-window.js";
-import { memberStream } from "./member-stream.js";
-import type { PeerTransport } from "./peer-transport.js";
-import { decodeChunk, encodeSnapshotResponse, snapshotTag } from "./snapshot-codec.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { InstallSnapshot, InstallSnapshotResponse } from "../../../raft/message.ts";
+import {
+  type ServedCall,
+  type ServedStream,
+  type ServeStream,
+  StatusError,
+} from "../../node/streams/served-call.ts";
+import { InstallWindow } from "./install-window.ts";
+import { memberStream } from "./member-stream.ts";
+import type { PeerTransport } from "./peer-transport.ts";
+import { decodeChunk, encodeSnapshotResponse, snapshotTag } from "./snapshot-codec.ts";
 
 /** Concurrent calls allowed per peer: the current one, plus one on an abandoned connection. */
 const callsPerPeerMax = 2;

@@ -1,5 +1,6 @@
-import type { InstallSnapshot, NodeId, SnapshotChunk } from "@d-engine/core";
-import { type ChunkFrame, type ChunkMetadata, chunkCount, chunkSize } from "./snapshot-codec.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { InstallSnapshot, SnapshotChunk } from "../../../raft/message.ts";
+import { type ChunkFrame, type ChunkMetadata, chunkCount, chunkSize } from "./snapshot-codec.ts";
 
 interface Head extends ChunkMetadata {
   readonly term: ChunkFrame["term"];

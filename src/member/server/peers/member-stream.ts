@@ -1,11 +1,11 @@
+import type { PeerIdentity } from "../../node/members/handshake.ts";
+import type { PeerAdmission } from "../../node/members/peer-admission.ts";
 import {
-  type PeerAdmission,
-  type PeerIdentity,
   type ServedCall,
   type ServedStream,
   type ServeStream,
   StatusError,
-} from "@d-engine/node";
+} from "../../node/streams/served-call.ts";
 
 /** Serves a stream to members only, and ends it as soon as the caller is no longer admitted. */
 export function memberStream(

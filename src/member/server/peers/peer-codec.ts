@@ -4,17 +4,19 @@ import {
   logIndex,
   type NodeId,
   nodeId,
-  type PreVote,
-  type PreVoteResponse,
-  type ReadIndex,
-  type ReadIndexResponse,
-  type RequestVote,
-  type RequestVoteResponse,
-  type TimeoutNow,
   term,
-} from "@d-engine/core";
-import { decodeRequest } from "@d-engine/node";
-import { create, election, fromBinary, peer, toBinary } from "@d-engine/proto";
+} from "../../../base/ids.ts";
+import type {
+  PreVote,
+  PreVoteResponse,
+  ReadIndex,
+  ReadIndexResponse,
+  RequestVote,
+  RequestVoteResponse,
+  TimeoutNow,
+} from "../../../raft/message.ts";
+import { create, election, fromBinary, peer, toBinary } from "../../../wire/proto/index.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
 
 /**
  * Codecs for infrequent peer messages, using the generated protobuf code; the hot path has its own

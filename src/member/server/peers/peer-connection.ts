@@ -1,15 +1,15 @@
-import { Backoff } from "@d-engine/core";
-import {
-  CALL_STATUS,
-  type CallChannel,
-  type CallEnd,
-  type CallHeaders,
-  type OpenCall,
-  type ReceivedHeaders,
-} from "@d-engine/rpc";
-import { PEER_PATHS } from "../wire/peer-methods.js";
-import { reasonOf } from "./call-end.js";
-import { ReadIndexStream } from "./read-index-stream.js";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type {
+  CallChannel,
+  CallEnd,
+  CallHeaders,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../../wire/rpc/call-types.ts";
+import { PEER_PATHS } from "../wire/peer-methods.ts";
+import { reasonOf } from "./call-end.ts";
+import { ReadIndexStream } from "./read-index-stream.ts";
 
 export interface PeerConnectionOptions {
   readonly dial: () => CallChannel;

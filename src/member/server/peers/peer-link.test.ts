@@ -1,24 +1,21 @@
-import { encodeAppendEntriesResponse } from "@d-engine/codec";
-import {
-  type AppendEntries,
-  type AppendEntriesResponse,
-  LOG_ORIGIN,
-  type LogIndex,
-  type Message,
-  type NodeId,
-  nodeId,
-  type PreVoteResponse,
-  silentLogger,
-  type Term,
-} from "@d-engine/core";
-import { identityHeaders, PeerAdmission, type PeerIdentity } from "@d-engine/node";
 import { beforeEach, describe, expect, it } from "vitest";
-import { AppendEncoder } from "./append-encoder.js";
-import { encodePreVoteResponse } from "./peer-codec.js";
-import { PeerLink } from "./peer-link.js";
-import { PeerTrafficTable } from "./peer-traffic-table.js";
-import { received } from "./testing/received-headers.js";
-import { RecordedChannel } from "./testing/recorded-channel.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, nodeId, type Term } from "../../../base/ids.ts";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  Message,
+  PreVoteResponse,
+} from "../../../raft/message.ts";
+import { encodeAppendEntriesResponse } from "../../../wire/codec/append-entries-response.ts";
+import { identityHeaders, type PeerIdentity } from "../../node/members/handshake.ts";
+import { PeerAdmission } from "../../node/members/peer-admission.ts";
+import { AppendEncoder } from "./append-encoder.ts";
+import { encodePreVoteResponse } from "./peer-codec.ts";
+import { PeerLink } from "./peer-link.ts";
+import { PeerTrafficTable } from "./peer-traffic-table.ts";
+import { received } from "./testing/received-headers.ts";
+import { RecordedChannel } from "./testing/recorded-channel.ts";
 
 const term = 3 as Term;
 const lastLog = { term, index: 9 as LogIndex };

@@ -1,23 +1,23 @@
-import { decodeAppendEntriesResponse } from "@d-engine/codec";
-import {
-  type AppendEntries,
-  type AppendEntriesResponse,
-  assertNever,
-  type InstallSnapshot,
-  LOG_ORIGIN,
-  type Message,
-  type NodeId,
-  type PreVote,
-  type ReadIndex,
-  type RequestVote,
-  type TimeoutNow,
-} from "@d-engine/core";
-import type { PeerAdmission, PeerTraffic } from "@d-engine/node";
-import type { CallEnd, ReceivedHeaders } from "@d-engine/rpc";
-import type { Dial } from "../wire/dial.js";
-import { PEER_PATHS } from "../wire/peer-methods.js";
-import type { AppendEncoder } from "./append-encoder.js";
-import { HeartbeatChannel } from "./heartbeat-channel.js";
+import { LOG_ORIGIN, type NodeId } from "../../../base/ids.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import type {
+  AppendEntries,
+  AppendEntriesResponse,
+  InstallSnapshot,
+  Message,
+  PreVote,
+  ReadIndex,
+  RequestVote,
+  TimeoutNow,
+} from "../../../raft/message.ts";
+import { decodeAppendEntriesResponse } from "../../../wire/codec/append-entries-response.ts";
+import type { CallEnd, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { PeerTraffic } from "../../node/members/monitoring.ts";
+import type { PeerAdmission } from "../../node/members/peer-admission.ts";
+import type { Dial } from "../wire/dial.ts";
+import { PEER_PATHS } from "../wire/peer-methods.ts";
+import type { AppendEncoder } from "./append-encoder.ts";
+import { HeartbeatChannel } from "./heartbeat-channel.ts";
 import {
   decodePreVoteResponse,
   decodeReadIndexResponse,
@@ -26,11 +26,11 @@ import {
   encodeReadIndex,
   encodeRequestVote,
   encodeTimeoutNow,
-} from "./peer-codec.js";
-import { PeerConnection } from "./peer-connection.js";
-import { chunkBytesOf, type PeerTrafficTable } from "./peer-traffic-table.js";
-import { SnapshotCalls } from "./snapshot-calls.js";
-import { decodeSnapshotResponse } from "./snapshot-codec.js";
+} from "./peer-codec.ts";
+import { PeerConnection } from "./peer-connection.ts";
+import { chunkBytesOf, type PeerTrafficTable } from "./peer-traffic-table.ts";
+import { SnapshotCalls } from "./snapshot-calls.ts";
+import { decodeSnapshotResponse } from "./snapshot-codec.ts";
 
 /** The messages that a node initiates. Responses return on the request's connection. */
 export type PeerRequest =

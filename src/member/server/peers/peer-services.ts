@@ -1,16 +1,19 @@
-import { decodeAppendEntriesRequest, encodeAppendEntriesResponse, Slab } from "@d-engine/codec";
-import type { AppendEntries, Message, NodeId } from "@d-engine/core";
-import type { PeerIdentity } from "@d-engine/node";
+import type { NodeId } from "../../../base/ids.ts";
+import type { AppendEntries, Message } from "../../../raft/message.ts";
+import { decodeAppendEntriesRequest } from "../../../wire/codec/append-entries-request.ts";
+import { encodeAppendEntriesResponse } from "../../../wire/codec/append-entries-response.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { election, peer, replication, storage } from "../../../wire/proto/index.ts";
+import type { PeerIdentity } from "../../node/members/handshake.ts";
 import {
   type ServedCall,
   type ServedService,
   type ServeStream,
   type ServeUnary,
   StatusError,
-} from "@d-engine/node";
-import { election, peer, replication, storage } from "@d-engine/proto";
-import { installSnapshot } from "./install-snapshot-call.js";
-import { memberStream } from "./member-stream.js";
+} from "../../node/streams/served-call.ts";
+import { installSnapshot } from "./install-snapshot-call.ts";
+import { memberStream } from "./member-stream.ts";
 import {
   type Addressed,
   decodePreVote,
@@ -20,11 +23,11 @@ import {
   encodePreVoteResponse,
   encodeReadIndexResponse,
   encodeRequestVoteResponse,
-} from "./peer-codec.js";
-import { readIdTag } from "./peer-tags.js";
-import type { PeerTransport } from "./peer-transport.js";
-import type { SnapshotSource } from "./snapshot-source.js";
-import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call.js";
+} from "./peer-codec.ts";
+import { readIdTag } from "./peer-tags.ts";
+import type { PeerTransport } from "./peer-transport.ts";
+import type { SnapshotSource } from "./snapshot-source.ts";
+import { STREAM_SNAPSHOT_DEFAULTS, streamSnapshot } from "./stream-snapshot-call.ts";
 
 /** Describes how a unary RPC's request reaches the node and how its response is sent back. */
 interface UnaryRule {

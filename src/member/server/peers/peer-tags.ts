@@ -1,4 +1,4 @@
-import type { ReadIndexId } from "@d-engine/core";
+import type { ReadIndexId } from "../../../raft/message.ts";
 
 /** Returns a tag that tells apart the ReadIndex requests from one peer. */
 export function readIdTag(id: ReadIndexId): string {

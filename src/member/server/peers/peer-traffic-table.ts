@@ -1,6 +1,7 @@
-import type { InstallSnapshot, NodeId } from "@d-engine/core";
-import { PeerTraffic } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
+import type { NodeId } from "../../../base/ids.ts";
+import type { InstallSnapshot } from "../../../raft/message.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { PeerTraffic } from "../../node/members/monitoring.ts";
 
 /** Members limit how often they may be pinged, and anyone can ask for metrics. */
 const probeIntervalMs = 1_000;

@@ -1,27 +1,27 @@
-import { encodeAppendEntriesResponse, Slab } from "@d-engine/codec";
-import {
-  type AppendEntriesResponse,
-  assertNever,
-  type Envelope,
-  type Message,
-  type NodeId,
-  type Transport,
-  type TransportListener,
-} from "@d-engine/core";
-import type { PeerIdentity, PeerTraffic } from "@d-engine/node";
-import { isSameAddress, PeerAdmission, type PeerAdmissionOptions, PeerLinks } from "@d-engine/node";
-import { CALL_STATUS, type CallEnd, type ReceivedHeaders } from "@d-engine/rpc";
-import { nodeClock } from "@d-engine/storage";
-import { withoutSecret } from "../security/peer-secret.js";
-import type { Dial } from "../wire/dial.js";
-import { INSTALL_BYTES_MAX } from "../wire/message-sizes.js";
-import { AppendEncoder } from "./append-encoder.js";
-import { InboundStreams } from "./inbound-streams.js";
-import { PeerLink, type PeerLinkListener, type PeerLinkOptions } from "./peer-link.js";
-import { readIdTag } from "./peer-tags.js";
-import { chunkBytesOf, PeerTrafficTable } from "./peer-traffic-table.js";
-import { PendingAnswers } from "./pending-answers.js";
-import { snapshotTag } from "./snapshot-codec.js";
+import type { NodeId } from "../../../base/ids.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import type { AppendEntriesResponse, Envelope, Message } from "../../../raft/message.ts";
+import type { Transport, TransportListener } from "../../../raft/ports/transport.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { encodeAppendEntriesResponse } from "../../../wire/codec/append-entries-response.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallEnd, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { PeerIdentity } from "../../node/members/handshake.ts";
+import { isSameAddress } from "../../node/members/member-place.ts";
+import type { PeerTraffic } from "../../node/members/monitoring.ts";
+import { PeerAdmission, type PeerAdmissionOptions } from "../../node/members/peer-admission.ts";
+import { PeerLinks } from "../../node/members/peer-links.ts";
+import { withoutSecret } from "../security/peer-secret.ts";
+import type { Dial } from "../wire/dial.ts";
+import { INSTALL_BYTES_MAX } from "../wire/message-sizes.ts";
+import { AppendEncoder } from "./append-encoder.ts";
+import { InboundStreams } from "./inbound-streams.ts";
+import { PeerLink, type PeerLinkListener, type PeerLinkOptions } from "./peer-link.ts";
+import { readIdTag } from "./peer-tags.ts";
+import { chunkBytesOf, PeerTrafficTable } from "./peer-traffic-table.ts";
+import { PendingAnswers } from "./pending-answers.ts";
+import { snapshotTag } from "./snapshot-codec.ts";
 
 export interface PeerTransportOptions extends Omit<PeerAdmissionOptions, "metrics"> {
   readonly dial: Dial;

@@ -1,4 +1,5 @@
-import type { Message, NodeId } from "@d-engine/core";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Message } from "../../../raft/message.ts";
 
 /** A peer's unary call that this node has not responded to yet. */
 interface PendingAnswer {

@@ -1,11 +1,11 @@
-import {
-  CALL_STATUS,
-  type CallChannel,
-  type CallHeaders,
-  type OpenCall,
-  type ReceivedHeaders,
-} from "@d-engine/rpc";
-import { PEER_PATHS } from "../wire/peer-methods.js";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type {
+  CallChannel,
+  CallHeaders,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../../wire/rpc/call-types.ts";
+import { PEER_PATHS } from "../wire/peer-methods.ts";
 
 export interface ReadIndexStreamOptions {
   readonly calls: CallChannel;

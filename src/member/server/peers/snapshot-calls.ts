@@ -1,15 +1,15 @@
-import type { InstallSnapshot } from "@d-engine/core";
-import {
-  CALL_STATUS,
-  type CallChannel,
-  type CallEnd,
-  type CallHeaders,
-  type OpenCall,
-  type ReceivedHeaders,
-} from "@d-engine/rpc";
-import { PEER_PATHS } from "../wire/peer-methods.js";
-import { reasonOf } from "./call-end.js";
-import { encodeInstallSnapshot } from "./snapshot-codec.js";
+import type { InstallSnapshot } from "../../../raft/message.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type {
+  CallChannel,
+  CallEnd,
+  CallHeaders,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../../wire/rpc/call-types.ts";
+import { PEER_PATHS } from "../wire/peer-methods.ts";
+import { reasonOf } from "./call-end.ts";
+import { encodeInstallSnapshot } from "./snapshot-codec.ts";
 
 export interface SnapshotCallsOptions {
   readonly dial: () => CallChannel;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { decodeChunk } from "./snapshot-codec.js";
+import { decodeChunk } from "./snapshot-codec.ts";
 
 it("rejects a chunk that has too many fields with a retryable error", () => {
   const decode = () => decodeChunk(Buffer.alloc(4_000, "0801", "hex"));

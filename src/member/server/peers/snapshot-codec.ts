@@ -1,17 +1,13 @@
-import {
-  type InstallSnapshot,
-  type InstallSnapshotResponse,
-  type LogId,
-  logIndex,
-  type NodeId,
-  nodeId,
-  type SnapshotChunk,
-  type SnapshotLabel,
-  type Term,
-  term,
-} from "@d-engine/core";
-import { decodeRequest, snapshotMetadata } from "@d-engine/node";
-import { create, fromBinary, storage, toBinary } from "@d-engine/proto";
+import { type LogId, logIndex, type NodeId, nodeId, type Term, term } from "../../../base/ids.ts";
+import type {
+  InstallSnapshot,
+  InstallSnapshotResponse,
+  SnapshotChunk,
+  SnapshotLabel,
+} from "../../../raft/message.ts";
+import { create, fromBinary, storage, toBinary } from "../../../wire/proto/index.ts";
+import { snapshotMetadata } from "../../node/members/snapshot-metadata.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
 
 /** A decoded `SnapshotChunk`. Numbers are range-checked, but sizes are not validated yet. */
 export interface ChunkFrame {

@@ -1,8 +1,8 @@
-import type { ServedCall } from "@d-engine/node";
-import { create, storage, toBinary } from "@d-engine/proto";
 import { beforeEach, describe, expect, it } from "vitest";
-import { SnapshotLearner } from "./snapshot-learner.js";
-import type { SnapshotSender } from "./snapshot-sender.js";
+import { create, storage, toBinary } from "../../../wire/proto/index.ts";
+import type { ServedCall } from "../../node/streams/served-call.ts";
+import { SnapshotLearner } from "./snapshot-learner.ts";
+import type { SnapshotSender } from "./snapshot-sender.ts";
 
 let learner: SnapshotLearner;
 let isPaused: boolean;

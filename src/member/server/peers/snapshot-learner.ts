@@ -1,7 +1,8 @@
-import { type RealTimer, realTime } from "@d-engine/core";
-import { decodeRequest, type ServedCall, type ServedStream } from "@d-engine/node";
-import { storage } from "@d-engine/proto";
-import type { SnapshotSender } from "./snapshot-sender.js";
+import { type RealTimer, realTime } from "../../../base/timing/real-time.ts";
+import { storage } from "../../../wire/proto/index.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServedCall, ServedStream } from "../../node/streams/served-call.ts";
+import type { SnapshotSender } from "./snapshot-sender.ts";
 
 /** The learner's end of a StreamSnapshot call. Its acks determine which chunks are sent. */
 export class SnapshotLearner implements ServedStream {

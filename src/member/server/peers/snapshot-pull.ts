@@ -1,20 +1,28 @@
-import { realTime, type SnapshotLabel, type SnapshotStore } from "@d-engine/core";
-import type { PeerProof } from "@d-engine/node";
+import { realTime } from "../../../base/timing/real-time.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
+import type { Crc32 } from "../../../store/storage/crc32.ts";
+import { create, storage, toBinary } from "../../../wire/proto/index.ts";
+import type {
+  CallChannel,
+  CallEnd,
+  CallStart,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../../wire/rpc/call-types.ts";
 import {
   identityHeaders,
   NO_INSTANCES,
   type PeerIdentity,
   readIdentity,
   refusePeer,
-} from "@d-engine/node";
-import { create, storage, toBinary } from "@d-engine/proto";
-import type { CallChannel, CallEnd, CallStart, OpenCall, ReceivedHeaders } from "@d-engine/rpc";
-import type { Crc32 } from "@d-engine/storage";
-import type { Dial } from "../wire/dial.js";
-import { PEER_PATHS } from "../wire/peer-methods.js";
-import { reasonOf } from "./call-end.js";
-import { type ChunkFrame, decodeChunk } from "./snapshot-codec.js";
-import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receiver.js";
+} from "../../node/members/handshake.ts";
+import type { PeerProof } from "../../node/members/peer-proof.ts";
+import type { Dial } from "../wire/dial.ts";
+import { PEER_PATHS } from "../wire/peer-methods.ts";
+import { reasonOf } from "./call-end.ts";
+import { type ChunkFrame, decodeChunk } from "./snapshot-codec.ts";
+import { type Ack, FINAL, requestAck, SnapshotReceiver } from "./snapshot-receiver.ts";
 
 export interface PullProgress {
   readonly label: SnapshotLabel;

@@ -1,19 +1,19 @@
-import { LEADER_TRAILER, parseLeaderTrailer } from "@d-engine/client/internal";
-import {
-  Backoff,
-  type Clock,
-  EngineError,
-  isEngineError,
-  type Logger,
-  type SnapshotLabel,
-  type SnapshotStore,
-  sleep,
-} from "@d-engine/core";
-import type { PeerIdentity, PeerProof } from "@d-engine/node";
-import { CALL_STATUS, type ReceivedHeaders } from "@d-engine/rpc";
-import { type Crc32, nodeClock } from "@d-engine/storage";
-import { type Dial, dialer } from "../wire/dial.js";
-import { type PullProgress, PullRefused, pullOnce } from "./snapshot-pull.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { Backoff } from "../../../base/timing/backoff.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { LEADER_TRAILER, parseLeaderTrailer } from "../../../client/protocol/wire-errors.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
+import type { Crc32 } from "../../../store/storage/crc32.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { PeerIdentity } from "../../node/members/handshake.ts";
+import type { PeerProof } from "../../node/members/peer-proof.ts";
+import { type Dial, dialer } from "../wire/dial.ts";
+import { type PullProgress, PullRefused, pullOnce } from "./snapshot-pull.ts";
 
 export interface PullSnapshotOptions {
   /** `host:port` of the leader or of members that know the leader, tried in rotation on failure. */

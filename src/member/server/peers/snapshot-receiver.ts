@@ -1,9 +1,9 @@
-import type { SnapshotLabel, SnapshotStore, SnapshotWriter } from "@d-engine/core";
-import type { MessageInitShape } from "@d-engine/proto";
-import { storage } from "@d-engine/proto";
-import type { Crc32 } from "@d-engine/storage";
-import { type ChunkFrame, type ChunkMetadata, chunkCount, chunkSize } from "./snapshot-codec.js";
-import { FINAL_ACK } from "./snapshot-sender.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore, SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
+import type { Crc32 } from "../../../store/storage/crc32.ts";
+import { type MessageInitShape, storage } from "../../../wire/proto/index.ts";
+import { type ChunkFrame, type ChunkMetadata, chunkCount, chunkSize } from "./snapshot-codec.ts";
+import { FINAL_ACK } from "./snapshot-sender.ts";
 
 export type Ack = MessageInitShape<typeof storage.SnapshotAckSchema>;
 

@@ -1,21 +1,18 @@
 import { crc32 } from "node:zlib";
-import {
-  EngineError,
-  type NodeId,
-  type SnapshotFile,
-  sleep,
-  type Term,
-  TokenBucket,
-} from "@d-engine/core";
-import { storage } from "@d-engine/proto";
-import { nodeClock } from "@d-engine/storage";
+import { EngineError } from "../../../base/errors.ts";
+import type { NodeId, Term } from "../../../base/ids.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { TokenBucket } from "../../../base/timing/token-bucket.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { storage } from "../../../wire/proto/index.ts";
 import {
   type ChunkMetadata,
   type ChunkSender,
   chunkCount,
   chunkSize,
   encodeChunk,
-} from "./snapshot-codec.js";
+} from "./snapshot-codec.ts";
 
 export interface SendingOptions {
   readonly chunkBytes: number;

@@ -1,4 +1,6 @@
-import type { LeaderHint, SnapshotFile, Term } from "@d-engine/core";
+import type { LeaderHint } from "../../../base/errors.ts";
+import type { Term } from "../../../base/ids.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
 
 /** The node that serves snapshots to learners. */
 export interface SnapshotSource {

@@ -1,12 +1,13 @@
-import { formatLeaderTrailer, LEADER_TRAILER } from "@d-engine/client/internal";
-import { isEngineError, type NodeId, type Term } from "@d-engine/core";
-import { type ServeStream, StatusError } from "@d-engine/node";
-import type { CallStatus } from "@d-engine/rpc";
-import { memberStream } from "./member-stream.js";
-import type { PeerTransport } from "./peer-transport.js";
-import { SnapshotLearner } from "./snapshot-learner.js";
-import { type SendingOptions, SnapshotSender } from "./snapshot-sender.js";
-import type { SnapshotSource } from "./snapshot-source.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { NodeId, Term } from "../../../base/ids.ts";
+import { formatLeaderTrailer, LEADER_TRAILER } from "../../../client/protocol/wire-errors.ts";
+import type { CallStatus } from "../../../wire/rpc/call-status.ts";
+import { type ServeStream, StatusError } from "../../node/streams/served-call.ts";
+import { memberStream } from "./member-stream.ts";
+import type { PeerTransport } from "./peer-transport.ts";
+import { SnapshotLearner } from "./snapshot-learner.ts";
+import { type SendingOptions, SnapshotSender } from "./snapshot-sender.ts";
+import type { SnapshotSource } from "./snapshot-source.ts";
 
 export interface StreamSnapshotOptions extends SendingOptions {
   /** Maximum learners served concurrently. */

@@ -1,14 +1,16 @@
-import { readSnapshot } from "@d-engine/backup/internal";
+import { isEngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
 import {
-  isEngineError,
-  type LogIndex,
   SNAPSHOT_NAMESPACE,
   type SnapshotRecord,
   type StateMachine,
-} from "@d-engine/core";
-import { KV_NAMESPACE, KvSnapshotReader } from "@d-engine/kv";
-import { isOpaque, isSystemCommand } from "@d-engine/node";
-import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
+} from "../../../raft/ports/state-machine.ts";
+import { KV_NAMESPACE } from "../../../store/kv/snapshot/namespaces.ts";
+import { KvSnapshotReader } from "../../../store/kv/snapshot/store-reader.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import type { ReadableState } from "../../../store/storage/repair/readable-state.ts";
+import { readSnapshot } from "../../backup/format/read-snapshot.ts";
+import { isOpaque, isSystemCommand } from "../../node/driver/membership/system-command.ts";
 
 /**
  * Whether the directory belongs to a custom state machine, whose data the key-value store would

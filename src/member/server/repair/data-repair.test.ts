@@ -1,12 +1,22 @@
 import { readFileSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { type LogIndex, type Member, nodeId, type Payload } from "@d-engine/core";
-import { FEATURE_LEVEL, wrapOpaque } from "@d-engine/node";
-import { entryOf, hardStateOf, testIdentity } from "@d-engine/storage/testing";
 import { beforeAll, describe, expect, it } from "vitest";
-import { examine, repairAndStart, salvagedKeys } from "../../test/repair/follow-remedy.js";
-import { leading, openStorage, startOffline, tryStart } from "../../test/repair/offline-node.js";
-import { makeSamples, SAMPLE_KEYS, type Samples } from "../../test/repair/sample-directories.js";
+import {
+  examine,
+  repairAndStart,
+  salvagedKeys,
+} from "../../../../test/server/repair/follow-remedy.ts";
+import {
+  leading,
+  openStorage,
+  startOffline,
+  tryStart,
+} from "../../../../test/server/repair/offline-node.ts";
+import {
+  makeSamples,
+  SAMPLE_KEYS,
+  type Samples,
+} from "../../../../test/server/repair/sample-directories.ts";
 import {
   append,
   appendEntry,
@@ -16,7 +26,7 @@ import {
   FILE_FAULTS,
   LOG_FAULTS,
   SNAPSHOT_FAULTS,
-} from "../../test/repair/stored-faults.js";
+} from "../../../../test/server/repair/stored-faults.ts";
 import {
   batchWith,
   editBatch,
@@ -25,9 +35,15 @@ import {
   withDirectory,
   write,
   writeSnapshot,
-} from "../../test/repair/stored-files.js";
-import { ignoringMachine } from "./custom-state.js";
-import { DataRepair } from "./data-repair.js";
+} from "../../../../test/server/repair/stored-files.ts";
+import { type LogIndex, nodeId } from "../../../base/ids.ts";
+import type { Payload } from "../../../raft/entry.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import { entryOf, hardStateOf, testIdentity } from "../../../store/storage/testing/log-session.ts";
+import { wrapOpaque } from "../../node/driver/membership/system-command.ts";
+import { FEATURE_LEVEL } from "../../node/kv-node/feature-gate.ts";
+import { ignoringMachine } from "./custom-state.ts";
+import { DataRepair } from "./data-repair.ts";
 
 let samples: Samples;
 beforeAll(async () => {

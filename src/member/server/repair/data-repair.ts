@@ -1,23 +1,27 @@
 import { randomBytes } from "node:crypto";
-import { snapshotPieces } from "@d-engine/backup/internal";
-import { sealedBackup } from "@d-engine/client/internal";
-import { EngineError, type LogIndex, type Member, type NodeIdentity } from "@d-engine/core";
-import { countKeys } from "@d-engine/kv/internal";
-import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
-import { makeRestored, newOrigin } from "../backups/restore-directory.js";
-import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import { forgetPendingJoin } from "../bootstrap/pending-join.js";
-import { findObstacles } from "./find-obstacles.js";
-import { loadNewest, type NewestState } from "./load-newest.js";
-import type { LoadedState } from "./load-state.js";
-import { needsLogins } from "./needs-logins.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { sealedBackup } from "../../../client/remote/admin/backup.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { countKeys } from "../../../store/kv/salvage/count-keys.ts";
+import { openDirectoryRepair } from "../../../store/storage/node/open-file-storage.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import { snapshotPieces } from "../../backup/format/snapshot-pieces.ts";
+import { makeRestored, newOrigin } from "../backups/restore-directory.ts";
+import { bootstrapIdentity } from "../bootstrap/initial-cluster.ts";
+import { forgetPendingJoin } from "../bootstrap/pending-join.ts";
+import { findObstacles } from "./find-obstacles.ts";
+import { loadNewest, type NewestState } from "./load-newest.ts";
+import type { LoadedState } from "./load-state.ts";
+import { needsLogins } from "./needs-logins.ts";
 import type {
   LostEntries,
   ReadableContent,
   Remedy,
   RepairProgress,
   RepairReport,
-} from "./repair-report.js";
+} from "./repair-report.ts";
 
 /** The result of a repair. */
 export interface Repaired {

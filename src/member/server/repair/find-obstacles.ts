@@ -1,9 +1,9 @@
 import { access, constants, readdir, stat } from "node:fs/promises";
-import type { DirectoryRepair } from "@d-engine/storage";
-import { LONE_STARTS_NAME, STARTS_NAME } from "@d-engine/storage/internal";
-import { PENDING_JOIN_NAME } from "../bootstrap/pending-join.js";
-import type { NewestState } from "./load-newest.js";
-import type { StartObstacle } from "./repair-report.js";
+import { LONE_STARTS_NAME, STARTS_NAME } from "../../../store/storage/directory/start-file.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import { PENDING_JOIN_NAME } from "../bootstrap/pending-join.ts";
+import type { NewestState } from "./load-newest.ts";
+import type { StartObstacle } from "./repair-report.ts";
 
 /** Finds problems other than corruption that would stop this user from starting the node. */
 export async function findObstacles(

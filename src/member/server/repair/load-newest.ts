@@ -1,13 +1,15 @@
-import { isEngineError, type SnapshotLabel } from "@d-engine/core";
-import { ReplayGuard } from "@d-engine/kv/internal";
-import { StoredDamage } from "@d-engine/node";
-import type { DirectoryRepair, ReadableState } from "@d-engine/storage";
-import { hasCustomState, isUnreadable } from "./custom-state.js";
-import { type LoadedState, type LoadOptions, loadState } from "./load-state.js";
-import { type CheckedCheckpoint, decodeRootContent, RepairPages } from "./repair-pages.js";
-import type { AffectedData, RepairProgress } from "./repair-report.js";
-import { affectedData, salvagePages } from "./salvage-pages.js";
-import { salvageWithoutRoot } from "./salvage-without-root.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { ReplayGuard } from "../../../store/kv/salvage/replay-guard.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import type { ReadableState } from "../../../store/storage/repair/readable-state.ts";
+import { StoredDamage } from "../../node/driver/recovery/stored-damage.ts";
+import { hasCustomState, isUnreadable } from "./custom-state.ts";
+import { type LoadedState, type LoadOptions, loadState } from "./load-state.ts";
+import { type CheckedCheckpoint, decodeRootContent, RepairPages } from "./repair-pages.ts";
+import type { AffectedData, RepairProgress } from "./repair-report.ts";
+import { affectedData, salvagePages } from "./salvage-pages.ts";
+import { salvageWithoutRoot } from "./salvage-without-root.ts";
 
 /** The latest state in a directory that a node could start from. */
 export interface NewestState {

@@ -1,21 +1,20 @@
-import type { OfflineState } from "@d-engine/backup/internal";
-import {
-  type Entry,
-  LOG_ORIGIN,
-  type LogIndex,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeIdentity,
-  type StateMachine,
-} from "@d-engine/core";
-import type { CheckpointReader } from "@d-engine/core/internal";
-import { KvStateMachine } from "@d-engine/kv";
-import type { ReplayGuard } from "@d-engine/kv/internal";
-import { SystemStateMachine, trialStart } from "@d-engine/node";
-import { Spiller } from "@d-engine/node/internal";
-import { nodeClock, type ReadableState, type ReadOnlyLog } from "@d-engine/storage";
-import { ignoringMachine } from "./custom-state.js";
-import type { RepairPages } from "./repair-pages.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId } from "../../../base/ids.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { CheckpointReader } from "../../../raft/ports/page-store.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { ReplayGuard } from "../../../store/kv/salvage/replay-guard.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import type { ReadableState } from "../../../store/storage/repair/readable-state.ts";
+import type { ReadOnlyLog } from "../../../store/storage/repair/state-log.ts";
+import type { OfflineState } from "../../backup/format/snapshot-pieces.ts";
+import { Spiller } from "../../node/driver/checkpoints/flush-pages.ts";
+import { trialStart } from "../../node/driver/recovery/trial-start.ts";
+import { SystemStateMachine } from "../../node/members/system-state-machine.ts";
+import { ignoringMachine } from "./custom-state.ts";
+import type { RepairPages } from "./repair-pages.ts";
 
 /** The state that a node would have after applying the log up to a given entry. */
 export interface LoadedState extends OfflineState {

@@ -1,7 +1,8 @@
-import { CodecError, decodeWriteCommand } from "@d-engine/codec";
-import { isSystemCommand } from "@d-engine/node";
-import type { DirectoryRepair } from "@d-engine/storage";
-import type { NewestState } from "./load-newest.js";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { isSystemCommand } from "../../node/driver/membership/system-command.ts";
+import type { NewestState } from "./load-newest.ts";
 
 /** While authentication is on, every such command names its writer. */
 const clientKinds: ReadonlySet<string> = new Set(["put", "delete", "txn"]);

@@ -1,8 +1,6 @@
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import type { WriteCommand } from "@d-engine/codec";
 import { beforeAll, describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
 import {
   appendWrites,
   CHECKPOINT_KEYS,
@@ -14,15 +12,19 @@ import {
   purgedSample,
   putOf,
   SAMPLE_LEASE,
-} from "../../test/repair/checkpoint-samples.js";
-import { examine, repairAndStart, salvagedKeys } from "../../test/repair/follow-remedy.js";
+} from "../../../../test/server/repair/checkpoint-samples.ts";
+import {
+  examine,
+  repairAndStart,
+  salvagedKeys,
+} from "../../../../test/server/repair/follow-remedy.ts";
 import {
   type OfflineNode,
   openStorage,
   tryStart,
   withNode,
-} from "../../test/repair/offline-node.js";
-import { appendEntry } from "../../test/repair/stored-faults.js";
+} from "../../../../test/server/repair/offline-node.ts";
+import { appendEntry } from "../../../../test/server/repair/stored-faults.ts";
 import {
   batchWith,
   editJson,
@@ -31,10 +33,12 @@ import {
   imageOf,
   withDirectory,
   write,
-} from "../../test/repair/stored-files.js";
-import { DataRepair } from "./data-repair.js";
-import type { RepairReport } from "./repair-report.js";
-import { rescueDirectory } from "./rescue-directory.js";
+} from "../../../../test/server/repair/stored-files.ts";
+import { repeats } from "../../../../tools/checks/thorough.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import { DataRepair } from "./data-repair.ts";
+import type { RepairReport } from "./repair-report.ts";
+import { rescueDirectory } from "./rescue-directory.ts";
 
 let whole: Image;
 let purged: Image;

@@ -1,6 +1,8 @@
-import type { Logger } from "@d-engine/core";
-import { type FileSystem, nodeFileSystem } from "@d-engine/storage";
-import { removeTree, SCRATCH_NAME } from "@d-engine/storage/internal";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { removeTree } from "../../../store/storage/directory/remove-tree.ts";
+import type { FileSystem } from "../../../store/storage/file-system.ts";
+import { nodeFileSystem } from "../../../store/storage/node/node-file-system.ts";
+import { SCRATCH_NAME } from "../../../store/storage/pages/scratch-pages.ts";
 
 interface LockedDirectory {
   readonly directory?: string | undefined;

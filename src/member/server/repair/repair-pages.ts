@@ -1,19 +1,18 @@
-import { readSnapshot, runSteps } from "@d-engine/backup/internal";
-import type { SnapshotMeta } from "@d-engine/codec";
-import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "@d-engine/core";
-import type { PageSource } from "@d-engine/core/internal";
-import {
-  type Address,
-  branchCopyMark,
-  CheckpointLosses,
-  type DamagedSource,
-  findTrees,
-  StoredRoot,
-  type StoreVersion,
-} from "@d-engine/kv/internal";
-import type { DirectoryRepair } from "@d-engine/storage";
-import { correctBit, SCRATCH_FILES_FROM } from "@d-engine/storage/internal";
-import type { RepairProgress } from "./repair-report.js";
+import type { PageSource } from "../../../raft/ports/page-store.ts";
+import { SNAPSHOT_NAMESPACE, type SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import type { Address } from "../../../store/kv/pages/address.ts";
+import { branchCopyMark } from "../../../store/kv/pages/page-flush.ts";
+import { CheckpointLosses } from "../../../store/kv/salvage/checkpoint-losses.ts";
+import { findTrees, type StoreVersion } from "../../../store/kv/salvage/find-trees.ts";
+import { StoredRoot } from "../../../store/kv/salvage/stored-root.ts";
+import type { DamagedSource } from "../../../store/kv/salvage/stored-tree.ts";
+import { SCRATCH_FILES_FROM } from "../../../store/storage/pages/scratch-pages.ts";
+import { correctBit } from "../../../store/storage/repair/correct-bit.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import type { SnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { runSteps } from "../../backup/format/offline-pages.ts";
+import { readSnapshot } from "../../backup/format/read-snapshot.ts";
+import type { RepairProgress } from "./repair-report.ts";
 
 export interface RootContent {
   readonly meta: SnapshotMeta;

@@ -1,4 +1,6 @@
-import type { EngineErrorCode, LogId, LogIndex, Member, NodeId } from "@d-engine/core";
+import type { EngineErrorCode } from "../../../base/errors.ts";
+import type { LogId, LogIndex, NodeId } from "../../../base/ids.ts";
+import type { Member } from "../../../raft/membership/configuration.ts";
 
 /**
  * The recommended repair, chosen to lose the least data.

@@ -1,14 +1,27 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { appendStamp, encodeKvWrite, encodePut, Slab } from "@d-engine/codec";
-import { type LogIndex, nodeId, type Payload } from "@d-engine/core";
-import { RESTORED_REVISION_GAP } from "@d-engine/kv";
-import { entryOf, hardStateOf, LogSession, testIdentity } from "@d-engine/storage/testing";
 import { describe, expect, it } from "vitest";
-import { openStorage, withNode } from "../../test/repair/offline-node.js";
-import { batchWith, imageOf, withDirectory, write } from "../../test/repair/stored-files.js";
-import { rescueDirectory } from "./rescue-directory.js";
-import { forgetRescueOrder, rescueOnce } from "./rescue-once.js";
+import { openStorage, withNode } from "../../../../test/server/repair/offline-node.ts";
+import {
+  batchWith,
+  imageOf,
+  withDirectory,
+  write,
+} from "../../../../test/server/repair/stored-files.ts";
+import { type LogIndex, nodeId } from "../../../base/ids.ts";
+import type { Payload } from "../../../raft/entry.ts";
+import { RESTORED_REVISION_GAP } from "../../../store/kv/snapshot/restore-backup.ts";
+import {
+  entryOf,
+  hardStateOf,
+  LogSession,
+  testIdentity,
+} from "../../../store/storage/testing/log-session.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { rescueDirectory } from "./rescue-directory.ts";
+import { forgetRescueOrder, rescueOnce } from "./rescue-once.ts";
 
 const members = [1, 2, 3].map((id) => {
   return { id: nodeId(id), address: `node-${id}:9081`, status: "active" as const };

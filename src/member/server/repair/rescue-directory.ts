@@ -1,10 +1,13 @@
-import { snapshotPieces } from "@d-engine/backup/internal";
-import { EngineError, type LogId, type NodeIdentity } from "@d-engine/core";
-import { type DirectoryRepair, openDirectoryRepair } from "@d-engine/storage";
-import { makeRestored, newOrigin } from "../backups/restore-directory.js";
-import { bootstrapIdentity } from "../bootstrap/initial-cluster.js";
-import { findObstacles } from "./find-obstacles.js";
-import { loadNewest, type NewestState } from "./load-newest.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogId } from "../../../base/ids.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { openDirectoryRepair } from "../../../store/storage/node/open-file-storage.ts";
+import type { DirectoryRepair } from "../../../store/storage/repair/directory-repair.ts";
+import { snapshotPieces } from "../../backup/format/snapshot-pieces.ts";
+import { makeRestored, newOrigin } from "../backups/restore-directory.ts";
+import { bootstrapIdentity } from "../bootstrap/initial-cluster.ts";
+import { findObstacles } from "./find-obstacles.ts";
+import { loadNewest, type NewestState } from "./load-newest.ts";
 
 export interface RescueOptions {
   /** Allows a directory that has lost entries to damage, or whose node was removed. */

@@ -1,6 +1,7 @@
-import { nodeFileSystem, readSmallFile, replaceSmallFile } from "@d-engine/storage";
-import { naming } from "@d-engine/storage/internal";
-import { type Rescue, rescueDirectory } from "./rescue-directory.js";
+import { nodeFileSystem } from "../../../store/storage/node/node-file-system.ts";
+import { readSmallFile, replaceSmallFile } from "../../../store/storage/small-file.ts";
+import { naming } from "../../../store/storage/storage-errors.ts";
+import { type Rescue, rescueDirectory } from "./rescue-directory.ts";
 
 /**
  * Exists while a node is started with a standing order to rescue it. It holds the id of the cluster

@@ -1,19 +1,17 @@
-import { runSteps } from "@d-engine/backup/internal";
-import { encodeSnapshotMeta, encodeSnapshotRecords } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { KvStateMachine } from "@d-engine/kv";
-import {
-  type CheckpointLosses,
-  KeyLosses,
-  type StoredRoot,
-  StoreSalvage,
-  type StoreVersion,
-  storeVersion,
-} from "@d-engine/kv/internal";
-import { flushPages, Spiller } from "@d-engine/node/internal";
-import { SCRATCH_FILES_FROM } from "@d-engine/storage/internal";
-import { decodeRootContent, type RepairPages, type RootContent } from "./repair-pages.js";
-import type { AffectedData, AffectedKeys } from "./repair-report.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import type { CheckpointLosses } from "../../../store/kv/salvage/checkpoint-losses.ts";
+import { type StoreVersion, storeVersion } from "../../../store/kv/salvage/find-trees.ts";
+import { KeyLosses } from "../../../store/kv/salvage/key-losses.ts";
+import { StoreSalvage } from "../../../store/kv/salvage/store-salvage.ts";
+import type { StoredRoot } from "../../../store/kv/salvage/stored-root.ts";
+import { SCRATCH_FILES_FROM } from "../../../store/storage/pages/scratch-pages.ts";
+import { encodeSnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
+import { runSteps } from "../../backup/format/offline-pages.ts";
+import { flushPages, Spiller } from "../../node/driver/checkpoints/flush-pages.ts";
+import { decodeRootContent, type RepairPages, type RootContent } from "./repair-pages.ts";
+import type { AffectedData, AffectedKeys } from "./repair-report.ts";
 
 export interface DamagedCheckpoint extends Omit<RootContent, "store"> {
   /** `undefined` if the root is lost. */

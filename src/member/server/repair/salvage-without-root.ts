@@ -1,10 +1,11 @@
-import { encodeConfigurationRecord } from "@d-engine/codec";
-import { type LogId, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { CheckpointLosses } from "@d-engine/kv/internal";
-import { type LoadedState, loadState, placeholderIdentity } from "./load-state.js";
-import type { RepairPages } from "./repair-pages.js";
-import type { AffectedData } from "./repair-report.js";
-import { affectedData, salvagePages } from "./salvage-pages.js";
+import type { LogId } from "../../../base/ids.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
+import { CheckpointLosses } from "../../../store/kv/salvage/checkpoint-losses.ts";
+import { encodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import { type LoadedState, loadState, placeholderIdentity } from "./load-state.ts";
+import type { RepairPages } from "./repair-pages.ts";
+import type { AffectedData } from "./repair-report.ts";
+import { affectedData, salvagePages } from "./salvage-pages.ts";
 
 /**
  * Salvages page files that are newer than `older`, but that no root describes. Only a root has the

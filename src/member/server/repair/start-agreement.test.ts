@@ -1,13 +1,14 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { isEngineError, type Random } from "@d-engine/core";
-import { seededRandom } from "@d-engine/storage/testing";
 import { beforeAll, describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { examine, repairAndStart } from "../../test/repair/follow-remedy.js";
-import { tryStart } from "../../test/repair/offline-node.js";
-import { makeSamples, SAMPLE_KEYS, type Samples } from "../../test/repair/sample-directories.js";
-import { editSnapshot } from "../../test/repair/stored-faults.js";
+import { examine, repairAndStart } from "../../../../test/server/repair/follow-remedy.ts";
+import { tryStart } from "../../../../test/server/repair/offline-node.ts";
+import {
+  makeSamples,
+  SAMPLE_KEYS,
+  type Samples,
+} from "../../../../test/server/repair/sample-directories.ts";
+import { editSnapshot } from "../../../../test/server/repair/stored-faults.ts";
 import {
   batchesIn,
   editBatch,
@@ -18,7 +19,11 @@ import {
   readJson,
   withDirectory,
   writeSnapshot,
-} from "../../test/repair/stored-files.js";
+} from "../../../../test/server/repair/stored-files.ts";
+import { repeats } from "../../../../tools/checks/thorough.ts";
+import { isEngineError } from "../../../base/errors.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import { seededRandom } from "../../../store/storage/testing/seeded-random.ts";
 
 let samples: Samples;
 beforeAll(async () => {

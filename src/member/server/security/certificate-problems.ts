@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
-import { verifyByHandshake } from "../wire/self-handshake.js";
-import type { TlsMaterial } from "../wire/tls-types.js";
-import type { SecuritySettings } from "./security-settings.js";
+import { verifyByHandshake } from "../wire/self-handshake.ts";
+import type { TlsMaterial } from "../wire/tls-types.ts";
+import type { SecuritySettings } from "./security-settings.ts";
 
 /** A reason why other nodes would reject a well-formed certificate. */
 export interface CertificateProblem {

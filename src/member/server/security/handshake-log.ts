@@ -1,7 +1,8 @@
-import type { PeerWarnings } from "@d-engine/node";
-import { CALL_STATUS, type CallEnd } from "@d-engine/rpc";
-import { connectFailure } from "@d-engine/rpc/http2";
-import type { Dial } from "../wire/dial.js";
+import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
+import type { CallEnd } from "../../../wire/rpc/call-types.ts";
+import { connectFailure } from "../../../wire/rpc/client/tls-failure.ts";
+import type { PeerWarnings } from "../../node/members/peer-warnings.ts";
+import type { Dial } from "../wire/dial.ts";
 
 /** Matches errors that occur before the handshake, when the member is down or unreachable. */
 const unreachable = /^(?:connect|getaddrinfo) |ECONNREFUSED|no answer in time/;

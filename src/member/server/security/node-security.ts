@@ -1,19 +1,21 @@
-import type { ClientTls } from "@d-engine/client";
-import { EngineError, type Logger, type RealTimer, realTime } from "@d-engine/core";
-import { PeerWarnings } from "@d-engine/node";
-import { files } from "@d-engine/platform/internal";
+import { EngineError } from "../../../base/errors.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { type RealTimer, realTime } from "../../../base/timing/real-time.ts";
+import { files } from "../../../platform/threads/files.ts";
 import {
   attachDialPolicy,
+  type ClientTls,
   type DialPolicy,
   type TlsContext,
   tlsContextOf,
-} from "@d-engine/rpc/http2";
-import type { TlsMaterial } from "../wire/tls-types.js";
-import { type CertificateProblem, certificateProblems } from "./certificate-problems.js";
-import { PeerSecret } from "./peer-secret.js";
-import type { SecuritySettings } from "./security-settings.js";
-import { ServerTls } from "./server-tls.js";
-import { readTlsFiles } from "./tls-files.js";
+} from "../../../wire/rpc/client/client-tls.ts";
+import { PeerWarnings } from "../../node/members/peer-warnings.ts";
+import type { TlsMaterial } from "../wire/tls-types.ts";
+import { type CertificateProblem, certificateProblems } from "./certificate-problems.ts";
+import { PeerSecret } from "./peer-secret.ts";
+import type { SecuritySettings } from "./security-settings.ts";
+import { ServerTls } from "./server-tls.ts";
+import { readTlsFiles } from "./tls-files.ts";
 
 /** How often to check the certificate files for changes. */
 const pollEveryMs = 5_000;

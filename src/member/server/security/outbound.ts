@@ -1,6 +1,6 @@
-import { dialer } from "../wire/dial.js";
-import { handshakeProblem, loggingHandshakes } from "./handshake-log.js";
-import type { NodeSecurity } from "./node-security.js";
+import { dialer } from "../wire/dial.ts";
+import { handshakeProblem, loggingHandshakes } from "./handshake-log.ts";
+import type { NodeSecurity } from "./node-security.ts";
 
 /** Returns the dialer and cluster secret for connections to other nodes. */
 export function outboundOptions(security: NodeSecurity) {

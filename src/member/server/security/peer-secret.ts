@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
-import type { NodeId } from "@d-engine/core";
-import type { PeerProof, Proven } from "@d-engine/node";
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import type { NodeId } from "../../../base/ids.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { PeerProof, Proven } from "../../node/members/peer-proof.ts";
 
 const proofKey = "x-d-engine-proof";
 

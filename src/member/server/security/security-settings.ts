@@ -1,6 +1,6 @@
-import type { TlsVersion } from "@d-engine/client";
-import type { SettingConflict } from "@d-engine/core";
-import { choice, type SettingRules } from "@d-engine/core";
+import { choice, type SettingRules } from "../../../base/settings/setting-rule.ts";
+import type { SettingConflict } from "../../../raft/options.ts";
+import type { TlsVersion } from "../../../wire/rpc/client/client-tls.ts";
 
 /** TLS and peer authentication settings. Files are in PEM format. An empty string means not set. */
 export interface SecuritySettings {

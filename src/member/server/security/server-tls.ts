@@ -1,6 +1,6 @@
 import type { SecureContextOptions, TlsOptions } from "node:tls";
-import type { ListenerTls, TlsMaterial } from "../wire/tls-types.js";
-import type { SecuritySettings } from "./security-settings.js";
+import type { ListenerTls, TlsMaterial } from "../wire/tls-types.ts";
+import type { SecuritySettings } from "./security-settings.ts";
 
 type Policy = Pick<SecuritySettings, "tlsClientAuth" | "tlsMinVersion">;
 

@@ -1,14 +1,10 @@
 import type { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
-import { EngineError } from "@d-engine/core";
-import {
-  CERTIFICATE_FILE,
-  type FileFormat,
-  KEY_FILE,
-  readUserFile,
-} from "@d-engine/platform/internal";
-import type { TlsMaterial } from "../wire/tls-types.js";
-import type { SecuritySettings } from "./security-settings.js";
+import { EngineError } from "../../../base/errors.ts";
+import { CERTIFICATE_FILE, KEY_FILE } from "../../../platform/user-files/pem-formats.ts";
+import { type FileFormat, readUserFile } from "../../../platform/user-files/user-file.ts";
+import type { TlsMaterial } from "../wire/tls-types.ts";
+import type { SecuritySettings } from "./security-settings.ts";
 
 type Files = Pick<SecuritySettings, "tlsCert" | "tlsKey" | "tlsCa" | "tlsMinVersion">;
 

@@ -1,14 +1,12 @@
-import type { BackedUp } from "@d-engine/client";
-import { BACK_UP_TIMEOUT_MS } from "@d-engine/client/internal";
-import { abortable, EngineError, isEngineError } from "@d-engine/core";
-import {
-  decodeRequest,
-  type LocalNode,
-  type ReadRequestOptions,
-  type ServeUnary,
-} from "@d-engine/node";
-import { create, admin as proto, toBinary } from "@d-engine/proto";
-import { nodeClock } from "@d-engine/storage";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { abortable } from "../../../base/timing/sleep.ts";
+import { BACK_UP_TIMEOUT_MS } from "../../../client/api/admin/admin-calls.ts";
+import type { BackedUp } from "../../../client/api/admin/cluster-admin.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { create, admin as proto, toBinary } from "../../../wire/proto/index.ts";
+import type { LocalNode, ReadRequestOptions } from "../../node/kv-node/local-node.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServeUnary } from "../../node/streams/served-call.ts";
 
 /** See `ClusterAdmin.backUp`. Rejects with `NOT_LEADER` on any node but the leader. */
 export async function backUpNow(

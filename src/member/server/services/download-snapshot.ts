@@ -1,10 +1,13 @@
 import { createHash } from "node:crypto";
-import { EngineError } from "@d-engine/core";
-import type { LocalNode, ServedCall, ServeStream } from "@d-engine/node";
-import { type AdminNode, afterRequest, decodeRequest } from "@d-engine/node";
-import { type FrozenSnapshot, streamFreshSnapshot } from "@d-engine/node/internal";
-import { create, admin as proto, toBinary } from "@d-engine/proto";
-import { wireInfo } from "./save-snapshot.js";
+import { EngineError } from "../../../base/errors.ts";
+import { create, admin as proto, toBinary } from "../../../wire/proto/index.ts";
+import type { FrozenSnapshot } from "../../node/driver/snapshots/frozen-snapshot.ts";
+import { type AdminNode, streamFreshSnapshot } from "../../node/kv-node/admin-node.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import { afterRequest } from "../../node/streams/one-request.ts";
+import type { ServedCall, ServeStream } from "../../node/streams/served-call.ts";
+import { wireInfo } from "./save-snapshot.ts";
 
 const pieceBytes = 256 * 1024;
 /** Maximum concurrent downloads, since each one pins page files. */

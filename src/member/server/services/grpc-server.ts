@@ -1,41 +1,39 @@
-import { realTime, silentLogger } from "@d-engine/core";
-import type {
-  AdminNode,
-  BugListener,
-  CallPassing,
-  ClusterBootstrap,
-  InstanceRecords,
-  LocalNode,
-  Monitoring,
-  OwnAddress,
-  ServedService,
-  ServeHttp,
-  SharedStreams,
-  UserAccounts,
-} from "@d-engine/node";
-import { MemberServices, ofCluster } from "@d-engine/node";
-import { parseHostPort } from "@d-engine/rpc";
-import { nodeClock } from "@d-engine/storage";
-import { ActiveLogins, type LoginRecord } from "../auth/active-logins.js";
-import { Attempts } from "../auth/attempts.js";
-import { Callers } from "../auth/callers.js";
-import { CertificateCaller } from "../auth/certificate-caller.js";
-import { makeChange } from "../auth/change-users.js";
-import { type Authentication, logIn, TOKEN_LIFETIME_MS } from "../auth/log-in.js";
-import { processMetricsText } from "../observability/node-registry.js";
-import { peerServices } from "../peers/peer-services.js";
-import type { PeerTransport } from "../peers/peer-transport.js";
-import type { SnapshotSource } from "../peers/snapshot-source.js";
-import type { NodeSecurity } from "../security/node-security.js";
-import { bind, bindListener } from "../wire/bind.js";
-import type { Http2Port } from "../wire/http2/http2-port.js";
-import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.js";
-import type { Listener } from "../wire/listeners.js";
-import { memberRelay } from "../wire/member-relay.js";
-import { type NodePorts, nodePorts } from "../wire/node-ports.js";
-import { portServers } from "../wire/port-servers.js";
-import type { ListenerTls } from "../wire/tls-types.js";
-import { adminService, authService } from "./operator-services.js";
+import { silentLogger } from "../../../base/ports/logger.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import type { AdminNode } from "../../node/kv-node/admin-node.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { ClusterBootstrap } from "../../node/members/cluster-bootstrap.ts";
+import type { Monitoring } from "../../node/members/monitoring.ts";
+import type { OwnAddress } from "../../node/services/cluster-view.ts";
+import type { InstanceRecords } from "../../node/services/join-cluster.ts";
+import { MemberServices, type SharedStreams } from "../../node/services/member-services.ts";
+import type { CallPassing } from "../../node/streams/call-passing.ts";
+import type { ServeHttp } from "../../node/streams/http-call.ts";
+import { ofCluster } from "../../node/streams/own-cluster.ts";
+import type { BugListener, ServedService } from "../../node/streams/served-call.ts";
+import type { UserAccounts } from "../../node/streams/user-accounts.ts";
+import { ActiveLogins, type LoginRecord } from "../auth/active-logins.ts";
+import { Attempts } from "../auth/attempts.ts";
+import { Callers } from "../auth/callers.ts";
+import { CertificateCaller } from "../auth/certificate-caller.ts";
+import { makeChange } from "../auth/change-users.ts";
+import { type Authentication, logIn, TOKEN_LIFETIME_MS } from "../auth/log-in.ts";
+import { processMetricsText } from "../observability/node-registry.ts";
+import { peerServices } from "../peers/peer-services.ts";
+import type { PeerTransport } from "../peers/peer-transport.ts";
+import type { SnapshotSource } from "../peers/snapshot-source.ts";
+import type { NodeSecurity } from "../security/node-security.ts";
+import { bind, bindListener } from "../wire/bind.ts";
+import type { Http2Port } from "../wire/http2/http2-port.ts";
+import { GRPC_LIMITS, type GrpcLimits } from "../wire/limits.ts";
+import type { Listener } from "../wire/listeners.ts";
+import { memberRelay } from "../wire/member-relay.ts";
+import { type NodePorts, nodePorts } from "../wire/node-ports.ts";
+import { portServers } from "../wire/port-servers.ts";
+import type { ListenerTls } from "../wire/tls-types.ts";
+import { adminService, authService } from "./operator-services.ts";
 
 export interface ServingOptions {
   /** The node to serve. It must outlive the server. */

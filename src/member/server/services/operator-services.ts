@@ -1,23 +1,20 @@
-import { checkedId } from "@d-engine/client/internal";
-import {
-  type AdminNode,
-  callerFirst,
-  decodeRequest,
-  type LocalNode,
-  type ServedService,
-  type ServeUnary,
-  unimplemented,
-} from "@d-engine/node";
-import { admin as adminProto, auth, create, toBinary } from "@d-engine/proto";
-import { changeUsers } from "../auth/change-users.js";
-import { describeUsers } from "../auth/describe-users.js";
-import { type Authentication, logIn } from "../auth/log-in.js";
-import { backUp } from "./back-up.js";
-import { downloadSnapshot } from "./download-snapshot.js";
-import { saveSnapshot } from "./save-snapshot.js";
-import { spaceMethods } from "./space.js";
-import { status } from "./status.js";
-import { verify } from "./verify.js";
+import { checkedId } from "../../../client/remote/admin/admin-messages.ts";
+import { admin as adminProto, auth, create, toBinary } from "../../../wire/proto/index.ts";
+import type { AdminNode } from "../../node/kv-node/admin-node.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { unimplemented } from "../../node/services/unimplemented.ts";
+import { callerFirst } from "../../node/streams/caller-first.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServedService, ServeUnary } from "../../node/streams/served-call.ts";
+import { changeUsers } from "../auth/change-users.ts";
+import { describeUsers } from "../auth/describe-users.ts";
+import { type Authentication, logIn } from "../auth/log-in.ts";
+import { backUp } from "./back-up.ts";
+import { downloadSnapshot } from "./download-snapshot.ts";
+import { saveSnapshot } from "./save-snapshot.ts";
+import { spaceMethods } from "./space.ts";
+import { status } from "./status.ts";
+import { verify } from "./verify.ts";
 
 /** Admin RPCs that the Rust d-engine's API lacks, such as backups and leadership transfer. */
 export function adminService(node: LocalNode, admin: AdminNode | undefined): ServedService {

@@ -1,7 +1,9 @@
-import type { SnapshotLabel } from "@d-engine/core";
-import type { LocalNode, ServeUnary } from "@d-engine/node";
-import { type AdminNode, decodeRequest, saveFreshSnapshot } from "@d-engine/node";
-import { create, admin as proto, toBinary } from "@d-engine/proto";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { create, admin as proto, toBinary } from "../../../wire/proto/index.ts";
+import { type AdminNode, saveFreshSnapshot } from "../../node/kv-node/admin-node.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServeUnary } from "../../node/streams/served-call.ts";
 
 /** Serves the SaveSnapshot RPC, which takes a snapshot in this node's data directory. */
 export function saveSnapshot(node: LocalNode, admin: AdminNode): ServeUnary {

@@ -1,15 +1,18 @@
+import { EngineError } from "../../../base/errors.ts";
 import {
   compactRevisionOf,
+  listRequestOf,
+  spaceRequestOf,
+} from "../../../client/api/admin/space-requests.ts";
+import {
   encodeCompacted,
   encodeListing,
   encodeSpace,
-  listRequestOf,
-  spaceRequestOf,
-} from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
-import { decodeRequest, type LocalNode, type ServeUnary } from "@d-engine/node";
-import type { NodeSpace } from "@d-engine/node/internal";
-import { admin as proto } from "@d-engine/proto";
+} from "../../../client/remote/admin/space-messages.ts";
+import { admin as proto } from "../../../wire/proto/index.ts";
+import type { LocalNode, NodeSpace } from "../../node/kv-node/local-node.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServeUnary } from "../../node/streams/served-call.ts";
 
 /** @throws EngineError `UNIMPLEMENTED` for a node that was not started by a server */
 export function spaceOf({ space }: LocalNode): NodeSpace {

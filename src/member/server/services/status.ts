@@ -1,10 +1,11 @@
-import { wireUsage } from "@d-engine/client/internal";
-import type { RoleKind } from "@d-engine/core";
-import type { LocalNode, ServeUnary } from "@d-engine/node";
-import { decodeRequest } from "@d-engine/node";
-import { common, create, admin as proto, toBinary } from "@d-engine/proto";
-import { nodeClock } from "@d-engine/storage";
-import { VERSION } from "../version.js";
+import { wireUsage } from "../../../client/remote/admin/space-messages.ts";
+import type { RoleKind } from "../../../raft/effects.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { common, create, admin as proto, toBinary } from "../../../wire/proto/index.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServeUnary } from "../../node/streams/served-call.ts";
+import { VERSION } from "../version.ts";
 
 /** Reports the node's status. Like the member list, it requires no authentication. */
 export function status(node: LocalNode): ServeUnary {

@@ -1,8 +1,9 @@
-import type { Verification, VerifiedMember } from "@d-engine/client";
-import { EngineError } from "@d-engine/core";
-import type { LocalNode, ReadRequestOptions, ServeUnary } from "@d-engine/node";
-import { decodeRequest } from "@d-engine/node";
-import { create, admin as proto, toBinary } from "@d-engine/proto";
+import { EngineError } from "../../../base/errors.ts";
+import type { Verification, VerifiedMember } from "../../../client/api/admin/cluster-admin.ts";
+import { create, admin as proto, toBinary } from "../../../wire/proto/index.ts";
+import type { LocalNode, ReadRequestOptions } from "../../node/kv-node/local-node.ts";
+import { decodeRequest } from "../../node/streams/decode-request.ts";
+import type { ServeUnary } from "../../node/streams/served-call.ts";
 
 /** The longest wait for slow members, which also applies to a call without a deadline. */
 const waitMaxMs = 600_000;

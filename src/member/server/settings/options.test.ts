@@ -1,7 +1,7 @@
-import { BACKUP_DEFAULTS } from "@d-engine/backup/internal";
 import { describe, expect, it } from "vitest";
-import { ENGINE_DEFAULTS, resolveSettings } from "./options.js";
-import { settingAdvice } from "./setting-conflicts.js";
+import { BACKUP_DEFAULTS } from "../../backup/targets/backup-settings.ts";
+import { ENGINE_DEFAULTS, resolveSettings } from "./options.ts";
+import { settingAdvice } from "./setting-conflicts.ts";
 
 describe("resolveSettings", () => {
   it("returns frozen defaults, grouped by component", () => {

@@ -1,61 +1,61 @@
+import { EngineError } from "../../../base/errors.ts";
+import { type NodeId, nodeId } from "../../../base/ids.ts";
+import { problemOf, type SettingRules, shownSetting } from "../../../base/settings/setting-rule.ts";
+import { nearest } from "../../../client/api/arguments/nearest.ts";
+import {
+  type RaftOptions,
+  resolveRaftOptions,
+  type SettingConflict,
+} from "../../../raft/options.ts";
+import {
+  KV_LIMITS_DEFAULTS,
+  type KvBounds,
+  type KvLimits,
+  resolveKvLimits,
+} from "../../../store/kv/limits.ts";
+import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "../../../store/storage/storage-options.ts";
+import { parseEndpoints } from "../../../wire/rpc/endpoints.ts";
+import { secretsText } from "../../backup/format/backup-key.ts";
 import {
   BACKUP_DEFAULTS,
   BACKUP_RULES,
   type BackupCredentialsOption,
   type BackupSettings,
   backupConflicts,
+  type ResolvedBackupSettings,
+} from "../../backup/targets/backup-settings.ts";
+import {
   CredentialsError,
   checkedCredentials,
-  type ResolvedBackupSettings,
-  secretsText,
-} from "@d-engine/backup/internal";
-import { nearest } from "@d-engine/client/internal";
-import {
-  EngineError,
-  type NodeId,
-  nodeId,
-  problemOf,
-  type RaftOptions,
-  resolveRaftOptions,
-  type SettingConflict,
-  type SettingRules,
-  shownSetting,
-} from "@d-engine/core";
-import { KV_LIMITS_DEFAULTS, type KvBounds, type KvLimits, resolveKvLimits } from "@d-engine/kv";
-import type { JoinAs } from "@d-engine/node";
-import {
-  DRIVER_DEFAULTS,
-  type DriverOptions,
-  WATCH_DEFAULTS,
-  type WatchBounds,
-} from "@d-engine/node";
-import { parseEndpoints } from "@d-engine/rpc";
-import { STORAGE_BOUNDS, STORAGE_DEFAULTS } from "@d-engine/storage";
-import { isClusterPattern } from "../bootstrap/cluster-pattern.js";
-import { type InitialCluster, parseInitialCluster } from "../bootstrap/initial-cluster.js";
-import { ownNodeId } from "../bootstrap/own-member.js";
+} from "../../backup/targets/s3/backup-credentials.ts";
+import { DRIVER_DEFAULTS, type DriverOptions } from "../../node/driver/options.ts";
+import type { JoinAs } from "../../node/joining/join-cluster.ts";
+import { WATCH_DEFAULTS, type WatchBounds } from "../../node/watch/watch-bounds.ts";
+import { isClusterPattern } from "../bootstrap/cluster-pattern.ts";
+import { type InitialCluster, parseInitialCluster } from "../bootstrap/initial-cluster.ts";
+import { ownNodeId } from "../bootstrap/own-member.ts";
 import {
   SECURITY_DEFAULTS,
   SECURITY_RULES,
   type SecuritySettings,
   securityConflicts,
-} from "../security/security-settings.js";
+} from "../security/security-settings.ts";
 import {
   PORT_DEFAULTS,
   PORT_RULES,
   type PortSettings,
   portConflicts,
-} from "../wire/port-settings.js";
+} from "../wire/port-settings.ts";
 import {
   PLACE_DEFAULTS,
   PLACE_RULES,
   type PlaceSettings,
   placeConflicts,
   zoneProblem,
-} from "./place-settings.js";
-import { logConflicts, segmentConflicts } from "./setting-conflicts.js";
-import { DRIVER_RULES, JOIN_RULES, type StorageSettings, WATCH_RULES } from "./setting-rules.js";
-import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./store-quota.js";
+} from "./place-settings.ts";
+import { logConflicts, segmentConflicts } from "./setting-conflicts.ts";
+import { DRIVER_RULES, JOIN_RULES, type StorageSettings, WATCH_RULES } from "./setting-rules.ts";
+import { QUOTA_DEFAULTS, QUOTA_RULES, type RoomSettings } from "./store-quota.ts";
 
 type RaftSettings = Omit<RaftOptions, "pendingReadsMax">;
 

@@ -1,10 +1,5 @@
-import {
-  integer,
-  type RaftOptions,
-  type SettingConflict,
-  type SettingRules,
-  shownSetting,
-} from "@d-engine/core";
+import { integer, type SettingRules, shownSetting } from "../../../base/settings/setting-rule.ts";
+import type { RaftOptions, SettingConflict } from "../../../raft/options.ts";
 
 /** Settings for a member's failure domain and for replacing lost members. */
 export interface PlaceSettings {

@@ -1,11 +1,11 @@
-import { type BackupSettings, backupConflicts } from "@d-engine/backup/internal";
-import { type RaftOptions, raftConflicts, type SettingConflict } from "@d-engine/core";
-import type { KvLimits } from "@d-engine/kv";
-import type { DriverOptions } from "@d-engine/node";
-import { type SecuritySettings, securityConflicts } from "../security/security-settings.js";
-import { type PortSettings, portConflicts } from "../wire/port-settings.js";
-import { type PlaceSettings, placeConflicts } from "./place-settings.js";
-import type { StorageSettings } from "./setting-rules.js";
+import { type RaftOptions, raftConflicts, type SettingConflict } from "../../../raft/options.ts";
+import type { KvLimits } from "../../../store/kv/limits.ts";
+import { type BackupSettings, backupConflicts } from "../../backup/targets/backup-settings.ts";
+import type { DriverOptions } from "../../node/driver/options.ts";
+import { type SecuritySettings, securityConflicts } from "../security/security-settings.ts";
+import { type PortSettings, portConflicts } from "../wire/port-settings.ts";
+import { type PlaceSettings, placeConflicts } from "./place-settings.ts";
+import type { StorageSettings } from "./setting-rules.ts";
 
 /** A generous allowance for command, entry and batch framing and the segment header. */
 const commandOverheadBytes = 4096;

@@ -1,20 +1,20 @@
-import { BACKUP_RULES } from "@d-engine/backup/internal";
 import {
   choice,
   integer,
   number,
-  RAFT_BOUNDS,
-  type RaftOptions,
   type SettingRule,
   type SettingRules,
-} from "@d-engine/core";
-import { KV_LIMIT_BOUNDS, type KvBounds } from "@d-engine/kv";
-import type { DriverOptions, WatchBounds } from "@d-engine/node";
-import { type FileStorageTuning, STORAGE_BOUNDS } from "@d-engine/storage";
-import { SECURITY_RULES } from "../security/security-settings.js";
-import { PORT_RULES } from "../wire/port-settings.js";
-import { PLACE_RULES } from "./place-settings.js";
-import { QUOTA_RULES } from "./store-quota.js";
+} from "../../../base/settings/setting-rule.ts";
+import { RAFT_BOUNDS, type RaftOptions } from "../../../raft/options.ts";
+import { KV_LIMIT_BOUNDS, type KvBounds } from "../../../store/kv/limits.ts";
+import { type FileStorageTuning, STORAGE_BOUNDS } from "../../../store/storage/storage-options.ts";
+import { BACKUP_RULES } from "../../backup/targets/backup-settings.ts";
+import type { DriverOptions } from "../../node/driver/options.ts";
+import type { WatchBounds } from "../../node/watch/watch-bounds.ts";
+import { SECURITY_RULES } from "../security/security-settings.ts";
+import { PORT_RULES } from "../wire/port-settings.ts";
+import { PLACE_RULES } from "./place-settings.ts";
+import { QUOTA_RULES } from "./store-quota.ts";
 
 export type StorageSettings = Required<FileStorageTuning>;
 

@@ -1,6 +1,7 @@
-import type { Logger, RecoveryProgress } from "@d-engine/core";
-import type { DirectoryClaim } from "@d-engine/storage/internal";
-import type { TlsUse } from "../security/node-security.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import type { RecoveryProgress } from "../../../raft/ports/storage-engine.ts";
+import type { DirectoryClaim } from "../../../store/storage/node/owned-directory.ts";
+import type { TlsUse } from "../security/node-security.ts";
 
 /** Optional logger, progress callback and abort signal for starting a node. */
 export interface StartHooks {

@@ -1,8 +1,8 @@
 import { tmpdir } from "node:os";
 import { describe, expect, it } from "vitest";
-import { DiskSpace } from "../disk-space.js";
-import { memoryLimits } from "../memory-limits.js";
-import { resolveSettings } from "./options.js";
+import { DiskSpace } from "../disk-space.ts";
+import { memoryLimits } from "../memory-limits.ts";
+import { resolveSettings } from "./options.ts";
 import {
   defaultCacheBytes,
   diskQuota,
@@ -10,7 +10,7 @@ import {
   QUOTA_DEFAULTS,
   quotaFor,
   spaceForWrites,
-} from "./store-quota.js";
+} from "./store-quota.ts";
 
 const MIB = 2 ** 20;
 

@@ -1,8 +1,10 @@
-import { integer, type SettingRules } from "@d-engine/core";
-import { MemoryQuota, type MemorySize } from "@d-engine/kv";
-import { DiskReserve, NO_QUOTA, type PageSizes } from "@d-engine/kv/internal";
-import type { DiskSpace } from "../disk-space.js";
-import { type MemoryLimits, memoryLimits } from "../memory-limits.js";
+import { integer, type SettingRules } from "../../../base/settings/setting-rule.ts";
+import type { PageSizes } from "../../../store/kv/pages/pager.ts";
+import { DiskReserve } from "../../../store/kv/room/disk-reserve.ts";
+import { MemoryQuota, NO_QUOTA } from "../../../store/kv/room/memory-quota.ts";
+import type { MemorySize } from "../../../store/kv/room/store-memory.ts";
+import type { DiskSpace } from "../disk-space.ts";
+import { type MemoryLimits, memoryLimits } from "../memory-limits.ts";
 
 export interface RoomSettings {
   /**

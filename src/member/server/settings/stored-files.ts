@@ -1,13 +1,11 @@
-import { problemOf } from "@d-engine/core";
-import { STORAGE_BOUNDS } from "@d-engine/storage";
-import {
-  isGrowingSize,
-  LOG_NAME,
-  naming,
-  type OwnedDirectory,
-  parseSegmentName,
-} from "@d-engine/storage/internal";
-import type { ResolvedSettings } from "./options.js";
+import { problemOf } from "../../../base/settings/setting-rule.ts";
+import { LOG_NAME } from "../../../store/storage/directory/data-directory.ts";
+import { parseSegmentName } from "../../../store/storage/log/segment-name.ts";
+import { isGrowingSize } from "../../../store/storage/log/segment-sizes.ts";
+import type { OwnedDirectory } from "../../../store/storage/node/owned-directory.ts";
+import { naming } from "../../../store/storage/storage-errors.ts";
+import { STORAGE_BOUNDS } from "../../../store/storage/storage-options.ts";
+import type { ResolvedSettings } from "./options.ts";
 
 /**
  * Adjusts the settings of a CLI command that opens another program's data directory, so that the

@@ -1,7 +1,8 @@
-import { EngineError, type EngineErrorCode } from "@d-engine/core";
-import type { KvNode, LocalNode } from "@d-engine/node";
 import { describe, expect, it } from "vitest";
-import { compactHistory } from "./compact-history.js";
+import { EngineError, type EngineErrorCode } from "../../../base/errors.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import { compactHistory } from "./compact-history.ts";
 
 /** Compacts a store at revision 9 whose node refuses every write with `code`. */
 function compactRefused(

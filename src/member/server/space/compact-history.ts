@@ -1,6 +1,10 @@
-import { encodeKvWrite, type KvCommand, Slab, stringToKey } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import type { KvNode, LocalNode, ReadRequestOptions } from "@d-engine/node";
+import { isEngineError } from "../../../base/errors.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import type { KvCommand } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import type { LocalNode, ReadRequestOptions } from "../../node/kv-node/local-node.ts";
 
 /** The newest revision may keep this much. Less is not worth two more revisions. */
 const newestRevisionBytesMax = 64 * 1024;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { KvStore } from "../../../kv/src/kv-store.js";
-import { listKeys } from "./list-keys.js";
+import { KvStore } from "../../../store/kv/kv-store.ts";
+import { listKeys } from "./list-keys.ts";
 
 it("ends a page of keys after 64 MiB of values", () => {
   const store = new KvStore();

@@ -1,17 +1,20 @@
-import type { KeyDescription, KeyFolder, KeyListing } from "@d-engine/client";
-import type { ListRequest } from "@d-engine/client/internal";
-import { keyToString, stringToKey } from "@d-engine/codec";
+import type { ListRequest } from "../../../client/api/admin/space-requests.ts";
+import type {
+  KeyDescription,
+  KeyFolder,
+  KeyListing,
+} from "../../../client/api/admin/space-types.ts";
+import { visibleLease } from "../../../store/kv/leases/lease.ts";
 import {
   type KeyRange,
-  type KvRecord,
   lowestByte,
   prefixRange,
-  type RecordReader,
-  recordValue,
   shortBound,
-  visibleLease,
-} from "@d-engine/kv";
-import type { IndexedState } from "@d-engine/kv/internal";
+} from "../../../store/kv/prefix-range.ts";
+import { type KvRecord, recordValue } from "../../../store/kv/records/record.ts";
+import type { RecordReader } from "../../../store/kv/records/record-reader.ts";
+import type { IndexedState } from "../../../store/kv/store-state.ts";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
 
 const internalRoot = "_coordination/";
 const valueStartBytes = 160;

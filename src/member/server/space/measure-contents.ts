@@ -1,14 +1,13 @@
-import type { PrefixSpace, QueueSpace, SpaceContents } from "@d-engine/client";
-import { stringToKey } from "@d-engine/codec";
-import {
-  type InParts,
-  type KeyRange,
-  type KvRecord,
-  lowestByte,
-  prefixRange,
-  type RecordReader,
-} from "@d-engine/kv";
-import { valueBytes } from "@d-engine/kv/internal";
+import type {
+  PrefixSpace,
+  QueueSpace,
+  SpaceContents,
+} from "../../../client/api/admin/space-types.ts";
+import type { InParts } from "../../../store/kv/parts.ts";
+import { type KeyRange, lowestByte, prefixRange } from "../../../store/kv/prefix-range.ts";
+import { type KvRecord, valueBytes } from "../../../store/kv/records/record.ts";
+import type { RecordReader } from "../../../store/kv/records/record-reader.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
 
 /** Keys per step, well under a millisecond of work. */
 const stepKeys = 1_024;

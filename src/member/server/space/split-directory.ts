@@ -1,5 +1,6 @@
-import type { DirectorySpace } from "@d-engine/client";
-import { type FileBytes, SEGMENT_BYTES_MIN } from "@d-engine/storage/internal";
+import type { DirectorySpace } from "../../../client/api/admin/space-types.ts";
+import { SEGMENT_BYTES_MIN } from "../../../store/storage/log/segment-sizes.ts";
+import type { FileBytes } from "../../../store/storage/node/measure-files.ts";
 
 /** The logical sizes of a store. */
 export interface StoredSizes {

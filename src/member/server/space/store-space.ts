@@ -1,30 +1,35 @@
+import { checkTimeout } from "../../../base/check-timeout.ts";
+import { EngineError } from "../../../base/errors.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { abortable } from "../../../base/timing/sleep.ts";
+import {
+  COMPACT_TIMEOUT_MS,
+  type ListRequest,
+  SPACE_TIMEOUT_MS,
+  type SpaceRequest,
+} from "../../../client/api/admin/space-requests.ts";
 import type {
   Compacted,
   KeyListing,
   SpaceContents,
   SpaceReport,
   StoreUsage,
-} from "@d-engine/client";
-import {
-  COMPACT_TIMEOUT_MS,
-  type ListRequest,
-  SPACE_TIMEOUT_MS,
-  type SpaceRequest,
-} from "@d-engine/client/internal";
-import { keyToString } from "@d-engine/codec";
-import { abortable, checkTimeout, EngineError, realTime } from "@d-engine/core";
-import { type KeyRange, prefixRange, readDenialOf, shortBound } from "@d-engine/kv";
-import type { Caller, KvNode, LocalNode, ReadRequestOptions } from "@d-engine/node";
-import { accessOf, type NodeSpace, throwDenial } from "@d-engine/node/internal";
-import { nodeClock } from "@d-engine/storage";
-import { type FileBytes, measureFiles } from "@d-engine/storage/internal";
-import type { DiskSpace } from "../disk-space.js";
-import { ProcessRef } from "../process-ref.js";
-import { catchUp, compactHistory } from "./compact-history.js";
-import { listedRange, listKeys } from "./list-keys.js";
-import { measureContents } from "./measure-contents.js";
-import { splitDirectory, totalOf } from "./split-directory.js";
-import { usageOf } from "./store-usage.js";
+} from "../../../client/api/admin/space-types.ts";
+import { readDenialOf } from "../../../store/kv/auth/authorize.ts";
+import { type KeyRange, prefixRange, shortBound } from "../../../store/kv/prefix-range.ts";
+import { type FileBytes, measureFiles } from "../../../store/storage/node/measure-files.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { accessOf, type Caller, throwDenial } from "../../node/kv-node/caller.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import type { LocalNode, NodeSpace, ReadRequestOptions } from "../../node/kv-node/local-node.ts";
+import type { DiskSpace } from "../disk-space.ts";
+import { ProcessRef } from "../process-ref.ts";
+import { catchUp, compactHistory } from "./compact-history.ts";
+import { listedRange, listKeys } from "./list-keys.ts";
+import { measureContents } from "./measure-contents.ts";
+import { splitDirectory, totalOf } from "./split-directory.ts";
+import { usageOf } from "./store-usage.ts";
 
 /** Each scan keeps a view of the store alive, and takes a slice of every event-loop iteration. */
 const scansMax = 8;

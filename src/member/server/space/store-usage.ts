@@ -1,8 +1,8 @@
-import type { StoreUsage } from "@d-engine/client";
-import { invariant } from "@d-engine/core";
-import type { KvNode } from "@d-engine/node";
-import { gravestOf } from "@d-engine/node/internal";
-import type { DiskSpace } from "../disk-space.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { StoreUsage } from "../../../client/api/admin/space-types.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import { gravestOf } from "../../node/kv-node/raised-alarms.ts";
+import type { DiskSpace } from "../disk-space.ts";
 
 /** Reads how full the store and the disk are, in constant time and without waiting for the disk. */
 export function usageOf({ store, driver }: KvNode, diskSpace: DiskSpace): StoreUsage {

@@ -1,4 +1,4 @@
-import { realTime } from "@d-engine/core";
+import { realTime } from "../../../base/timing/real-time.ts";
 
 /** The sending half of a `MessagePort`. */
 export interface SendingPort {

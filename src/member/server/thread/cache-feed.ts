@@ -1,6 +1,7 @@
-import { isEngineError } from "@d-engine/core";
-import { type KvStateMachine, recordValue } from "@d-engine/kv";
-import { ABSENT, type CacheMessage, EVICTED } from "./thread-messages.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { recordValue } from "../../../store/kv/records/record.ts";
+import { ABSENT, type CacheMessage, EVICTED } from "./thread-messages.ts";
 
 export interface CacheLimits {
   /** The cache's memory in both threads together. At the limit, the oldest entries are evicted. */

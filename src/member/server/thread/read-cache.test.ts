@@ -1,18 +1,17 @@
-import {
-  appendStamp,
-  encodeDelete,
-  encodeKvWrite,
-  encodePut,
-  keyToString,
-  Slab,
-} from "@d-engine/codec";
-import { APPLY_AGAIN, EngineError, logIndex } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it, vi } from "vitest";
-import { CACHE_LIMITS, CacheFeed, type CacheLimits, ENTRY_BYTES } from "./cache-feed.js";
-import { ELSEWHERE, ReadCache } from "./read-cache.js";
-import { LeasePublisher, LeaseReader, newLeaseMemory } from "./shared-lease.js";
-import type { CacheMessage, LocalReads } from "./thread-messages.js";
+import { EngineError } from "../../../base/errors.ts";
+import { logIndex } from "../../../base/ids.ts";
+import { APPLY_AGAIN } from "../../../raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeDelete } from "../../../wire/codec/write-command-encoder.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { CACHE_LIMITS, CacheFeed, type CacheLimits, ENTRY_BYTES } from "./cache-feed.ts";
+import { ELSEWHERE, ReadCache } from "./read-cache.ts";
+import { LeasePublisher, LeaseReader, newLeaseMemory } from "./shared-lease.ts";
+import type { CacheMessage, LocalReads } from "./thread-messages.ts";
 
 const slab = new Slab();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

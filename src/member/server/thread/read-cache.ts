@@ -1,8 +1,8 @@
-import type { Bytes, Consistency } from "@d-engine/client";
-import { keyArgument } from "@d-engine/client/internal";
-import { keyToString } from "@d-engine/codec";
-import { LeaseReader } from "./shared-lease.js";
-import { ABSENT, type CacheMessage, EVICTED, type LocalReads } from "./thread-messages.js";
+import { keyArgument } from "../../../client/api/argument-bytes.ts";
+import type { Bytes, Consistency } from "../../../client/api/client-types.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { LeaseReader } from "./shared-lease.ts";
+import { ABSENT, type CacheMessage, EVICTED, type LocalReads } from "./thread-messages.ts";
 
 /** Marks a read that the cache cannot serve, so it must go to the engine. */
 export const ELSEWHERE = Symbol("elsewhere");

@@ -1,4 +1,4 @@
-import { realTime } from "@d-engine/core";
+import { realTime } from "../../../base/timing/real-time.ts";
 
 /** The leader lease state that the engine's thread shares with the caller's thread. */
 export interface LeaseMemory {

@@ -1,31 +1,25 @@
+import type { NodeId } from "../../../base/ids.ts";
+import { Changes } from "../../../client/api/changes.ts";
 import type {
   Bytes,
   CallOptions,
-  KeySelection,
   MemberInfo,
   ReadOptions,
   ScanResult,
-  Watch,
   WatchMembershipOptions,
-  WatchOptions,
-} from "@d-engine/client";
-import {
-  type Backend,
-  Changes,
-  type KvWriteOutcome,
-  type MembershipStream,
-  PrimaryClient,
-  type StreamOwner,
-  type Values,
-  type WriteOptions,
-} from "@d-engine/client/internal";
-import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import type { NodeId } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { ProcessRef } from "../process-ref.js";
-import type { ThreadLink } from "./thread-link.js";
-import type { ThreadRequest, ThreadResults } from "./thread-messages.js";
-import { ThreadWatch } from "./thread-watch.js";
+} from "../../../client/api/client-types.ts";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import type { Backend, MembershipStream, Values } from "../../../client/api/kv/backend.ts";
+import type { KvWriteOutcome, WriteOptions } from "../../../client/api/kv/kv-port.ts";
+import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
+import type { StreamOwner } from "../../../client/api/single-reader.ts";
+import type { Watch, WatchOptions } from "../../../client/api/watch-types.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { ProcessRef } from "../process-ref.ts";
+import type { ThreadLink } from "./thread-link.ts";
+import type { ThreadRequest, ThreadResults } from "./thread-messages.ts";
+import { ThreadWatch } from "./thread-watch.ts";
 
 /**
  * The client of an engine that runs in another thread of this process. It behaves like a

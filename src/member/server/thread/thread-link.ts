@@ -1,15 +1,16 @@
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
-import type { Bytes, Consistency } from "@d-engine/client";
-import type { ChangeSource } from "@d-engine/client/internal";
-import { Slab } from "@d-engine/codec";
-import { assertNever, EngineError, isEngineError } from "@d-engine/core";
-import { ReadYielder } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { effectOf } from "../control/control-calls.js";
-import { receivedError, sendable, sendableCommand } from "../control/sendable.js";
-import { statusPart } from "../control/status-part.js";
-import { BatchingOutbox } from "./batching-outbox.js";
-import { ELSEWHERE, ReadCache } from "./read-cache.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import type { ChangeSource } from "../../../client/api/changes.ts";
+import type { Bytes, Consistency } from "../../../client/api/client-types.ts";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { ReadYielder } from "../../node/driver/reads/read-yielder.ts";
+import { effectOf } from "../control/control-calls.ts";
+import { receivedError, sendable, sendableCommand } from "../control/sendable.ts";
+import { statusPart } from "../control/status-part.ts";
+import { BatchingOutbox } from "./batching-outbox.ts";
+import { ELSEWHERE, ReadCache } from "./read-cache.ts";
 import type {
   CacheMessage,
   CallerMessage,
@@ -19,7 +20,7 @@ import type {
   ThreadResults,
   ThreadStatus,
   ThreadWelcome,
-} from "./thread-messages.js";
+} from "./thread-messages.ts";
 
 /** Limits on the calls and write bytes that may wait for a busy engine. */
 const callsMax = 100_000;

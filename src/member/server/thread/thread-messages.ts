@@ -1,17 +1,12 @@
-import type {
-  Consistency,
-  KeySelection,
-  MemberInfo,
-  ScanResult,
-  WatchBatch,
-  WatchOptions,
-} from "@d-engine/client";
-import type { KvWriteOutcome } from "@d-engine/client/internal";
-import type { KvQuery, KvQueryResult } from "@d-engine/codec";
-import type { NodeId } from "@d-engine/core";
-import type { ControlRequest, EngineStatus } from "../control/control-calls.js";
-import type { SentError } from "../control/sendable.js";
-import type { LeaseMemory } from "./shared-lease.js";
+import type { NodeId } from "../../../base/ids.ts";
+import type { Consistency, MemberInfo, ScanResult } from "../../../client/api/client-types.ts";
+import type { KeySelection } from "../../../client/api/key-selection.ts";
+import type { KvWriteOutcome } from "../../../client/api/kv/kv-port.ts";
+import type { WatchBatch, WatchOptions } from "../../../client/api/watch-types.ts";
+import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import type { ControlRequest, EngineStatus } from "../control/control-calls.ts";
+import type { SentError } from "../control/sendable.ts";
+import type { LeaseMemory } from "./shared-lease.ts";
 
 /*
  * Messages between an engine and its callers in another thread. They are sent in arrays, one per

@@ -1,15 +1,21 @@
 import type { MessagePort } from "node:worker_threads";
-import type { Watch } from "@d-engine/client";
-import { type KvQueryResult, keyToString, Slab } from "@d-engine/codec";
-import { asChannelPayload, channelPayloadIn } from "@d-engine/codec/internal";
-import { assertNever, EngineError, type RealTimer, realTime } from "@d-engine/core";
-import type { ForwardingClient, KvNode, LeaseFeed } from "@d-engine/node";
-import { membershipSnapshotOf } from "@d-engine/node";
-import type { ControlPort } from "../control/control-calls.js";
-import { sendable, sentError } from "../control/sendable.js";
-import { BatchingOutbox } from "./batching-outbox.js";
-import { CacheFeed } from "./cache-feed.js";
-import { LeasePublisher, newLeaseMemory } from "./shared-lease.js";
+import { EngineError } from "../../../base/errors.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import { type RealTimer, realTime } from "../../../base/timing/real-time.ts";
+import type { Watch } from "../../../client/api/watch-types.ts";
+import { asChannelPayload, channelPayloadIn } from "../../../wire/codec/channel-query.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { KvQueryResult } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import type { ForwardingClient } from "../../node/clients/forwarding-client.ts";
+import type { LeaseFeed } from "../../node/driver/reads/lease-feed.ts";
+import type { KvNode } from "../../node/kv-node/kv-node.ts";
+import { membershipSnapshotOf } from "../../node/kv-node/membership-source.ts";
+import type { ControlPort } from "../control/control-calls.ts";
+import { sendable, sentError } from "../control/sendable.ts";
+import { BatchingOutbox } from "./batching-outbox.ts";
+import { CacheFeed } from "./cache-feed.ts";
+import { LeasePublisher, newLeaseMemory } from "./shared-lease.ts";
 import type {
   CallerMessage,
   EngineMessage,
@@ -18,7 +24,7 @@ import type {
   ThreadResults,
   ThreadStatus,
   ThreadWelcome,
-} from "./thread-messages.js";
+} from "./thread-messages.ts";
 
 export interface ThreadServerSetup {
   readonly node: KvNode;

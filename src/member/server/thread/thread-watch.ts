@@ -1,14 +1,15 @@
-import type { KeySelection, Watch, WatchBatch, WatchOptions } from "@d-engine/client";
+import { isEngineError } from "../../../base/errors.ts";
+import { type KeySelection, spanOf } from "../../../client/api/key-selection.ts";
+import { SingleReader, type StreamOwner } from "../../../client/api/single-reader.ts";
+import { traced } from "../../../client/api/traced.ts";
 import {
   neverBegan,
-  SingleReader,
-  type StreamOwner,
-  spanOf,
-  traced,
-} from "@d-engine/client/internal";
-import { isEngineError } from "@d-engine/core";
-import type { ThreadLink } from "./thread-link.js";
-import type { ThreadResults } from "./thread-messages.js";
+  type Watch,
+  type WatchBatch,
+  type WatchOptions,
+} from "../../../client/api/watch-types.ts";
+import type { ThreadLink } from "./thread-link.ts";
+import type { ThreadResults } from "./thread-messages.ts";
 
 /** A watch on an engine in another thread. Each `next` fetches one batch; nothing is buffered. */
 export class ThreadWatch extends SingleReader<WatchBatch> implements Watch {

@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
-import { filesSync } from "@d-engine/platform/internal";
-import { type HostPort, isSocket, parseHostPort } from "@d-engine/rpc";
-import type { Http2Port } from "./http2/http2-port.js";
-import { usableListenAddress } from "./listen-address.js";
-import type { Listener } from "./listeners.js";
-import type { ListenerTls } from "./tls-types.js";
+import { EngineError } from "../../../base/errors.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { type HostPort, isSocket, parseHostPort } from "../../../wire/rpc/endpoints.ts";
+import type { Http2Port } from "./http2/http2-port.ts";
+import { usableListenAddress } from "./listen-address.ts";
+import type { Listener } from "./listeners.ts";
+import type { ListenerTls } from "./tls-types.ts";
 
 /**
  * Binds the server to `listen` (port 0 picks a free port) and resolves to the bound address.

@@ -1,5 +1,5 @@
-import { EngineError } from "@d-engine/core";
-import { type MemoryLimits, memoryLimits } from "../memory-limits.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type MemoryLimits, memoryLimits } from "../memory-limits.ts";
 
 /** The heap that an open call uses without its headers, measured for a stream with one watch. */
 const callBytes = 6 * 1024;

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { throttledLog } from "./throttled-log.js";
+import { throttledLog } from "./throttled-log.ts";
 
 export interface GateLimits {
   readonly max: number;

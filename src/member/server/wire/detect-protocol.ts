@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
-import { startsHttp1 } from "@d-engine/rpc/http2";
-import { nodeClock } from "@d-engine/storage";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { startsHttp1 } from "../../../wire/rpc/server/preface.ts";
 
 /**
  * Reads just enough of a connection to tell HTTP/1.1 from HTTP/2, and puts those bytes back. After

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type DialPurpose, dialer } from "./dial.js";
+import { type DialPurpose, dialer } from "./dial.ts";
 
 describe("dialer", () => {
   it.each<DialPurpose>([

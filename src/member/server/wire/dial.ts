@@ -1,7 +1,8 @@
-import { assertNever } from "@d-engine/core";
-import type { CallChannel } from "@d-engine/rpc";
-import { Http2Calls, type Http2CallsOptions, type TlsContext } from "@d-engine/rpc/http2";
-import { PEER_ANSWER_BYTES_MAX } from "./message-sizes.js";
+import { assertNever } from "../../../base/invariant.ts";
+import type { CallChannel } from "../../../wire/rpc/call-types.ts";
+import type { TlsContext } from "../../../wire/rpc/client/client-tls.ts";
+import { Http2Calls, type Http2CallsOptions } from "../../../wire/rpc/client/http2-calls.ts";
+import { PEER_ANSWER_BYTES_MAX } from "./message-sizes.ts";
 
 /** The purpose of a connection to another node, which determines its limits. */
 export type DialPurpose =

@@ -1,11 +1,12 @@
-import type { EngineError } from "@d-engine/core";
-import type { Caller, HttpCall, ServeHttp } from "@d-engine/node";
-import type { ReceivedHeaders } from "@d-engine/rpc";
-import type { Callers } from "../auth/callers.js";
-import { timeoutOf } from "./http2/grpc-exchange.js";
-import { RequestBody } from "./request-body.js";
-import type { HeldRequest, RequestAccount } from "./request-memory.js";
-import { callerGone, type ResponseBudget } from "./response-budget.js";
+import type { EngineError } from "../../../base/errors.ts";
+import type { ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
+import type { Caller } from "../../node/kv-node/caller.ts";
+import type { HttpCall, ServeHttp } from "../../node/streams/http-call.ts";
+import type { Callers } from "../auth/callers.ts";
+import { timeoutOf } from "./http2/grpc-exchange.ts";
+import { RequestBody } from "./request-body.ts";
+import type { HeldRequest, RequestAccount } from "./request-memory.ts";
+import { callerGone, type ResponseBudget } from "./response-budget.ts";
 
 export interface HttpSetup {
   readonly serve: ServeHttp;

@@ -1,6 +1,6 @@
-import { STREAM_DEFAULTS, type StreamLimits } from "@d-engine/node";
-import { callCapacity } from "./call-memory.js";
-import { PORT_DEFAULTS, type PortSettings } from "./port-settings.js";
+import { STREAM_DEFAULTS, type StreamLimits } from "../../node/streams/limits.ts";
+import { callCapacity } from "./call-memory.ts";
+import { PORT_DEFAULTS, type PortSettings } from "./port-settings.ts";
 
 /** The gRPC server's limits. Pending writes and reads are limited by the node itself. */
 export interface GrpcLimits extends PortSettings, StreamLimits {}

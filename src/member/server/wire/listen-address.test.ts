@@ -1,6 +1,6 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { expect, it } from "vitest";
-import { usableListenAddress } from "./listen-address.js";
+import { usableListenAddress } from "./listen-address.ts";
 
 it.each([
   { listen: "[::]:9081", families: ["IPv4", "IPv6"], usable: "[::]:9081" },

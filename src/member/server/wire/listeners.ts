@@ -1,13 +1,13 @@
 import type { TLSSocket } from "node:tls";
+import { cluster, type DescMethod, peer } from "../../../wire/proto/index.ts";
+import { PASSED_HEADER } from "../../node/streams/call-passing.ts";
+import type { ServeHttp } from "../../node/streams/http-call.ts";
 import {
-  PASSED_HEADER,
   type ServedRequest,
   type ServedService,
-  type ServeHttp,
   StatusError,
-} from "@d-engine/node";
-import { cluster, type DescMethod, peer } from "@d-engine/proto";
-import type { ListenerTls } from "./tls-types.js";
+} from "../../node/streams/served-call.ts";
+import type { ListenerTls } from "./tls-types.ts";
 
 /** One of several listeners of a node that keeps its clients and peers apart. @internal */
 export interface Listener {

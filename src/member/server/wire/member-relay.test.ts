@@ -1,9 +1,9 @@
-import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "@d-engine/client/internal";
-import type { ServedCall, UnaryRequest } from "@d-engine/node";
-import type { CallHeaders, CallStart, NodeChannel } from "@d-engine/rpc";
 import { describe, expect, it } from "vitest";
-import { received } from "../peers/testing/received-headers.js";
-import { MemberRelay } from "./member-relay.js";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
+import type { CallHeaders, CallStart, NodeChannel } from "../../../wire/rpc/call-types.ts";
+import type { ServedCall, UnaryRequest } from "../../node/streams/served-call.ts";
+import { received } from "../peers/testing/received-headers.ts";
+import { MemberRelay } from "./member-relay.ts";
 
 const member = "member:1";
 

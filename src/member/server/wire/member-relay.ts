@@ -1,36 +1,32 @@
-import type { ClientTls } from "@d-engine/client";
+import { EngineError } from "../../../base/errors.ts";
+import { nodeChannel } from "../../../client/connections/default-ports.ts";
+import { CLUSTER_HEADER, FOR_CLUSTER_HEADER } from "../../../client/connections/known-cluster.ts";
+import { FOR_MEMBER_HEADER } from "../../../client/connections/relaying-channel.ts";
 import {
-  CLUSTER_HEADER,
   CODE_TRAILER,
-  FOR_CLUSTER_HEADER,
-  FOR_MEMBER_HEADER,
   LEADER_TRAILER,
-  nodeChannel,
   RETRY_AFTER_TRAILER,
-} from "@d-engine/client/internal";
-import { EngineError } from "@d-engine/core";
+} from "../../../client/protocol/wire-errors.ts";
+import { CALL_STATUS, callStatusName } from "../../../wire/rpc/call-status.ts";
+import type {
+  CallEnd,
+  CallHeaders,
+  NodeChannel,
+  OpenCall,
+  ReceivedHeaders,
+} from "../../../wire/rpc/call-types.ts";
+import { type ClientTls, tlsSourceOf } from "../../../wire/rpc/client/client-tls.ts";
+import type { LocalNode } from "../../node/kv-node/local-node.ts";
+import type { OwnAddress } from "../../node/services/cluster-view.ts";
+import { type CallPassing, PASSED_HEADER } from "../../node/streams/call-passing.ts";
 import {
-  type CallPassing,
-  type LocalNode,
-  type OwnAddress,
-  PASSED_HEADER,
   type ServedCall,
   type ServedRequest,
   type ServedService,
   type ServedStream,
   type ServeUnary,
   StatusError,
-} from "@d-engine/node";
-import {
-  CALL_STATUS,
-  type CallEnd,
-  type CallHeaders,
-  callStatusName,
-  type NodeChannel,
-  type OpenCall,
-  type ReceivedHeaders,
-} from "@d-engine/rpc";
-import { tlsSourceOf } from "@d-engine/rpc/http2";
+} from "../../node/streams/served-call.ts";
 
 export interface MemberRelaySetup {
   /** Sent with calls that name no cluster, such as etcd's: another may have a member's address now. */

@@ -1,20 +1,15 @@
-import {
-  type AppendEntries,
-  type Entry,
-  entryBytes,
-  type LogIndex,
-  nodeId,
-  RAFT_BOUNDS,
-  type Term,
-} from "@d-engine/core";
-import { STORAGE_BOUNDS } from "@d-engine/storage";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { appendEntriesRequestSize } from "../../../codec/src/append-entries-request.js";
-import { encodeChunk } from "../peers/snapshot-codec.js";
-import { DRIVER_RULES } from "../settings/setting-rules.js";
-import { messageSizes, REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
-import { PORT_DEFAULTS, PORT_RULES } from "./port-settings.js";
+import { type LogIndex, nodeId, type Term } from "../../../base/ids.ts";
+import { type Entry, entryBytes } from "../../../raft/entry.ts";
+import type { AppendEntries } from "../../../raft/message.ts";
+import { RAFT_BOUNDS } from "../../../raft/options.ts";
+import { STORAGE_BOUNDS } from "../../../store/storage/storage-options.ts";
+import { appendEntriesRequestSize } from "../../../wire/codec/append-entries-request.ts";
+import { encodeChunk } from "../peers/snapshot-codec.ts";
+import { DRIVER_RULES } from "../settings/setting-rules.ts";
+import { messageSizes, REQUEST_OVERHEAD_BYTES } from "./message-sizes.ts";
+import { PORT_DEFAULTS, PORT_RULES } from "./port-settings.ts";
 
 const between = ({ min, max }: { readonly min: number; readonly max: number }) =>
   fc.integer({ min, max });

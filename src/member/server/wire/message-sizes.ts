@@ -4,7 +4,10 @@
  * settings (rule: member-limits). Commands and batches still stay within `requestBytesMax`, because
  * older versions accept no more.
  */
-import { commandBytesWithin, REQUEST_OVERHEAD_BYTES } from "@d-engine/node";
+import {
+  commandBytesWithin,
+  REQUEST_OVERHEAD_BYTES,
+} from "../../node/driver/writes/command-size.ts";
 
 export { REQUEST_OVERHEAD_BYTES };
 

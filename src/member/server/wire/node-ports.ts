@@ -1,11 +1,11 @@
-import type { Logger } from "@d-engine/core";
-import { UnreadAnswers } from "@d-engine/node";
-import { CallMemory, callMemoryBytes } from "./call-memory.js";
-import { ConnectionGate, type GateSetup } from "./connection-gate.js";
-import { type PortEvents, portEvents } from "./port-events.js";
-import { newPortMetrics, type PortMetrics } from "./port-metrics.js";
-import type { PortSettings } from "./port-settings.js";
-import { RequestMemory } from "./request-memory.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { UnreadAnswers } from "../../node/streams/unread-answers.ts";
+import { CallMemory, callMemoryBytes } from "./call-memory.ts";
+import { ConnectionGate, type GateSetup } from "./connection-gate.ts";
+import { type PortEvents, portEvents } from "./port-events.ts";
+import { newPortMetrics, type PortMetrics } from "./port-metrics.ts";
+import type { PortSettings } from "./port-settings.ts";
+import { RequestMemory } from "./request-memory.ts";
 
 /** The limits, budgets and counters that all ports of a node share. */
 export interface NodePorts {

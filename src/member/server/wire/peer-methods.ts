@@ -1,5 +1,5 @@
-import { election, peer, replication, storage } from "@d-engine/proto";
-import { pathOf } from "@d-engine/rpc";
+import { election, peer, replication, storage } from "../../../wire/proto/index.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
 
 const append = replication.RaftReplicationService.method;
 const snapshot = storage.SnapshotService.method;

@@ -1,7 +1,7 @@
-import type { Logger } from "@d-engine/core";
-import { NO_ETCD_API } from "@d-engine/rpc/http2";
-import type { PortMetrics } from "./port-metrics.js";
-import { throttledLog } from "./throttled-log.js";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { NO_ETCD_API } from "../../../wire/rpc/server/preface.ts";
+import type { PortMetrics } from "./port-metrics.ts";
+import { throttledLog } from "./throttled-log.ts";
 
 /** Counts and logs the connections that fail or reach a limit. `peer` is `address:port`. */
 export interface PortEvents {

@@ -1,17 +1,19 @@
 import type { TLSSocket } from "node:tls";
-import type { Caller, ServedService, ServeHttp } from "@d-engine/node";
-import { pathOf } from "@d-engine/rpc";
-import { nodeClock } from "@d-engine/storage";
-import { http1Calls } from "./http1/http1-calls.js";
-import { Http1Server } from "./http1/http1-server.js";
-import { Http2Port } from "./http2/http2-port.js";
-import { type CallSetup, ServedCalls } from "./http2/served-calls.js";
-import type { GrpcLimits } from "./limits.js";
-import { type Listener, type NodeServices, servicesFor } from "./listeners.js";
-import type { NodePorts } from "./node-ports.js";
-import { isPeerPath } from "./peer-methods.js";
-import { RequestTurns } from "./request-turns.js";
-import { ResponseBudget } from "./response-budget.js";
+import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { pathOf } from "../../../wire/rpc/method-path.ts";
+import type { Caller } from "../../node/kv-node/caller.ts";
+import type { ServeHttp } from "../../node/streams/http-call.ts";
+import type { ServedService } from "../../node/streams/served-call.ts";
+import { http1Calls } from "./http1/http1-calls.ts";
+import { Http1Server } from "./http1/http1-server.ts";
+import { Http2Port } from "./http2/http2-port.ts";
+import { type CallSetup, ServedCalls } from "./http2/served-calls.ts";
+import type { GrpcLimits } from "./limits.ts";
+import { type Listener, type NodeServices, servicesFor } from "./listeners.ts";
+import type { NodePorts } from "./node-ports.ts";
+import { isPeerPath } from "./peer-methods.ts";
+import { RequestTurns } from "./request-turns.ts";
+import { ResponseBudget } from "./response-budget.ts";
 
 export interface PortServersSetup extends Pick<CallSetup, "callers" | "onBug"> {
   readonly limits: GrpcLimits;

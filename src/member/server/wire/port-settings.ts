@@ -1,9 +1,9 @@
-import type { SettingConflict } from "@d-engine/core";
-import { choice, integer, type SettingRules } from "@d-engine/core";
-import type { KvLimits } from "@d-engine/kv";
-import { STREAM_DEFAULTS } from "@d-engine/node";
-import { ASSURED_CALLS } from "./call-memory.js";
-import { REQUEST_BYTES_BOUND, REQUEST_OVERHEAD_BYTES } from "./message-sizes.js";
+import { choice, integer, type SettingRules } from "../../../base/settings/setting-rule.ts";
+import type { SettingConflict } from "../../../raft/options.ts";
+import type { KvLimits } from "../../../store/kv/limits.ts";
+import { STREAM_DEFAULTS } from "../../node/streams/limits.ts";
+import { ASSURED_CALLS } from "./call-memory.ts";
+import { REQUEST_BYTES_BOUND, REQUEST_OVERHEAD_BYTES } from "./message-sizes.ts";
 
 /** Limits on the resources that a connection can use, whether or not it is authenticated. */
 export interface PortSettings {

@@ -1,5 +1,5 @@
-import type { HttpInput } from "@d-engine/node";
-import { ByteQueue } from "@d-engine/rpc/http2";
+import { ByteQueue } from "../../../wire/rpc/http2/byte-queue.ts";
+import type { HttpInput } from "../../node/streams/http-call.ts";
 
 /** The most that one `read` returns, which bounds the reader's work per chunk. */
 const bodyChunkBytesMax = 64 * 1024;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { RequestMemory } from "./request-memory.js";
+import { RequestMemory } from "./request-memory.ts";
 
 it("evicts the newest calls of the connection that uses the most memory", () => {
   const evicted: string[] = [];

@@ -1,4 +1,4 @@
-import { EngineError } from "@d-engine/core";
+import { EngineError } from "../../../base/errors.ts";
 
 /** A call whose request occupies memory. */
 export interface HeldRequest {

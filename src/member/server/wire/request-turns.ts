@@ -1,6 +1,7 @@
-import type { Clock } from "@d-engine/core";
-import { Fifo, TurnBudget } from "@d-engine/node";
-import type { PortMetrics } from "./port-metrics.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { Fifo } from "../../node/driver/fifo.ts";
+import { TurnBudget } from "../../node/driver/turn-budget.ts";
+import type { PortMetrics } from "./port-metrics.ts";
 
 /** Time that client requests may use in one event-loop iteration. */
 const sliceMs = 10;

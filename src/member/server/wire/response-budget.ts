@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
-import type { UnreadAnswers } from "@d-engine/node";
-import type { PortMetrics } from "./port-metrics.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { UnreadAnswers } from "../../node/streams/unread-answers.ts";
+import type { PortMetrics } from "./port-metrics.ts";
 
 /** Responses below this size are not counted. */
 const smallBytes = 16 * 1024;

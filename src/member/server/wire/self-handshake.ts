@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { Duplex } from "node:stream";
 import { connect, createServer, type TLSSocket } from "node:tls";
-import { realTime } from "@d-engine/core";
-import type { TlsMaterial } from "./tls-types.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import type { TlsMaterial } from "./tls-types.ts";
 
 /**
  * Runs an in-memory TLS handshake with the certificate on both ends. Returns OpenSSL's error code

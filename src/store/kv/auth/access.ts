@@ -1,6 +1,6 @@
-import type { KeyRange } from "../prefix-range.js";
-import type { AuthPermission } from "./auth-state.js";
-import { KeyRanges } from "./key-ranges.js";
+import type { KeyRange } from "../prefix-range.ts";
+import type { AuthPermission } from "./auth-state.ts";
+import { KeyRanges } from "./key-ranges.ts";
 
 /** A user's effective permissions. */
 export interface Access {

@@ -1,7 +1,7 @@
-import type { AuthCommand, AuthRight } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
-import { spanRange } from "../prefix-range.js";
-import type { WriteRefusal } from "../write-outcome.js";
+import { assertNever } from "../../../base/invariant.ts";
+import type { AuthCommand, AuthRight } from "../../../wire/codec/kv-command.ts";
+import { spanRange } from "../prefix-range.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
 import {
   type AuthContents,
   type AuthPermission,
@@ -10,8 +10,8 @@ import {
   type AuthToken,
   type AuthUser,
   ROOT_ROLE,
-} from "./auth-state.js";
-import { AUTH_BOUNDS, AUTH_NAME, isEtcdName } from "./bounds.js";
+} from "./auth-state.ts";
+import { AUTH_BOUNDS, AUTH_NAME, isEtcdName } from "./bounds.ts";
 
 /** Applies an auth change. Returns the new state, or the reason the change is rejected. */
 export function changedAuth(auth: AuthState, command: AuthCommand): AuthState | WriteRefusal {

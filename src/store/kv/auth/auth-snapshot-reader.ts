@@ -1,7 +1,11 @@
-import { authRights, keyToString, newerVersion, Reader, refuseUnknownField } from "@d-engine/codec";
-import { EngineError, type SnapshotRecord } from "@d-engine/core";
-import { spanRange } from "../prefix-range.js";
-import { AUTH_NAMESPACE } from "./auth-snapshot.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { authRights } from "../../../wire/codec/auth-change.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { newerVersion, refuseUnknownField } from "../../../wire/codec/unknown-field.ts";
+import { spanRange } from "../prefix-range.ts";
+import { AUTH_NAMESPACE } from "./auth-snapshot.ts";
 import {
   type AuthPermission,
   type AuthRole,
@@ -9,8 +13,8 @@ import {
   type AuthToken,
   type AuthUser,
   ROOT_ROLE,
-} from "./auth-state.js";
-import { AUTH_BOUNDS, isEtcdName } from "./bounds.js";
+} from "./auth-state.ts";
+import { AUTH_BOUNDS, isEtcdName } from "./bounds.ts";
 
 /** The contents of one auth record in a snapshot. */
 export type AuthPart =

@@ -1,7 +1,9 @@
-import { authRights, stringToKey, Writer } from "@d-engine/codec";
-import type { SnapshotRecord } from "@d-engine/core";
-import { aboveEveryByte, lowestByte } from "../prefix-range.js";
-import type { AuthPermission, AuthRole, AuthState, AuthUser } from "./auth-state.js";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { authRights } from "../../../wire/codec/auth-change.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { aboveEveryByte, lowestByte } from "../prefix-range.ts";
+import type { AuthPermission, AuthRole, AuthState, AuthUser } from "./auth-state.ts";
 
 /** Key prefixes of the auth records in a snapshot, in snapshot order. */
 export const AUTH_NAMESPACE = Object.freeze({

@@ -1,7 +1,7 @@
-import type { AuthRight, Identity } from "@d-engine/codec";
-import type { KeyRange } from "../prefix-range.js";
-import type { WriteRefusal } from "../write-outcome.js";
-import { type Access, LOCAL_ACCESS, UserAccess } from "./access.js";
+import type { AuthRight, Identity } from "../../../wire/codec/kv-command.ts";
+import type { KeyRange } from "../prefix-range.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
+import { type Access, LOCAL_ACCESS, UserAccess } from "./access.ts";
 
 /** The built-in role that may do everything. It always exists and has no permission list. */
 export const ROOT_ROLE = "root";

@@ -1,6 +1,3 @@
-import type { Compare, KvCommand, TxnOperation } from "@d-engine/codec";
-import { Slab, withSession } from "@d-engine/codec";
-import type { LogIndex, SnapshotRecord } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
 import {
   applyAs,
@@ -9,9 +6,15 @@ import {
   identityOf,
   kvWrite,
   local,
-} from "../../test/auth-commands.js";
-import { applyNext, bytes, cas, del, put } from "../../test/commands.js";
-import { KvBackupTransform, KvStateMachine } from "../index.js";
+} from "../../../../test/kv/auth-commands.ts";
+import { applyNext, bytes, cas, del, put } from "../../../../test/kv/commands.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import type { Compare, KvCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { withSession } from "../../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import { KvBackupTransform } from "../snapshot/restore-backup.ts";
 
 const slab = new Slab();
 const putCommand = (key: string, lease = 0): TxnOperation & KvCommand => ({

@@ -1,11 +1,11 @@
-import type { Compare, KvQuery, TxnCommand, TxnOperation } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
-import type { LeaseTable } from "../leases/lease-table.js";
-import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
-import type { SessionTable } from "../sessions/session-table.js";
-import type { WriteRefusal } from "../write-outcome.js";
-import type { Access } from "./access.js";
-import { deniedKeys, deniedLease } from "./denials.js";
+import { assertNever } from "../../../base/invariant.ts";
+import type { Compare, KvQuery, TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import type { LeaseTable } from "../leases/lease-table.ts";
+import { type KeyRange, lowestByte, spanRange } from "../prefix-range.ts";
+import type { SessionTable } from "../sessions/session-table.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
+import type { Access } from "./access.ts";
+import { deniedKeys, deniedLease } from "./denials.ts";
 
 /** The parts of the store that authorization depends on, besides the user. */
 export interface LeaseOwnership {

@@ -1,7 +1,7 @@
-import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.js";
-import { shownKey } from "../shown-key.js";
-import type { WriteRefusal } from "../write-outcome.js";
-import type { Access } from "./access.js";
+import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.ts";
+import { shownKey } from "../shown-key.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
+import type { Access } from "./access.ts";
 
 /** Permission errors. Each names the user, the action and the fix, and reveals no other key. */
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.js";
-import { KeyRanges } from "./key-ranges.js";
+import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.ts";
+import { KeyRanges } from "./key-ranges.ts";
 
 const alphabet = ["\u0000", "a", "b", "\u00ff"];
 const keyText = fc.string({ unit: fc.constantFrom(...alphabet), maxLength: 3 });

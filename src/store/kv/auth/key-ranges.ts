@@ -1,4 +1,4 @@
-import { type KeyRange, lowestByte } from "../prefix-range.js";
+import { type KeyRange, lowestByte } from "../prefix-range.ts";
 
 /** An immutable set of key ranges, merged so that each check looks at only one range. */
 export class KeyRanges {

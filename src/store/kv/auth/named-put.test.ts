@@ -1,7 +1,13 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { applyAs, change, guardedMachine, identityOf, local } from "../../test/auth-commands.js";
-import { applyNext, put } from "../../test/commands.js";
+import {
+  applyAs,
+  change,
+  guardedMachine,
+  identityOf,
+  local,
+} from "../../../../test/kv/auth-commands.ts";
+import { applyNext, put } from "../../../../test/kv/commands.ts";
 
 const who = fc.constantFrom("alice", "root", "local", "nobody", "stale");
 const step = fc.record({

@@ -1,8 +1,10 @@
-import { CodecError, decodeIdentity, keyToString } from "@d-engine/codec";
-import type { PlainPut } from "../plain-put.js";
-import { lowestByte } from "../prefix-range.js";
-import type { Access } from "./access.js";
-import type { AuthState } from "./auth-state.js";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { decodeIdentity } from "../../../wire/codec/identity.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { PlainPut } from "../plain-put.ts";
+import { lowestByte } from "../prefix-range.ts";
+import type { Access } from "./access.ts";
+import type { AuthState } from "./auth-state.ts";
 
 /**
  * Fast path that recognizes and authorizes a put with a user identity and no options, with minimal

@@ -1,10 +1,11 @@
-import { stringToKey, type TxnCommand, type TxnOperation } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { KV_LIMITS_DEFAULTS as limits } from "../limits.js";
-import { spanRange } from "../prefix-range.js";
-import { checkTxn } from "./check-txn.js";
-import { rankKeys } from "./rank-keys.js";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import type { TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import { KV_LIMITS_DEFAULTS as limits } from "../limits.ts";
+import { spanRange } from "../prefix-range.ts";
+import { checkTxn } from "./check-txn.ts";
+import { rankKeys } from "./rank-keys.ts";
 
 const key = fc.constantFrom(..."abcdefghijklmnop", "a\0", "ab").map(stringToKey);
 const { txn } = fc.letrec<{ txn: TxnCommand; operation: TxnOperation }>((tie) => ({

@@ -1,7 +1,8 @@
-import { keyToString, type TxnCommand, type TxnOperation } from "@d-engine/codec";
-import { shownKey } from "../shown-key.js";
-import { refuse } from "./check-sizes.js";
-import { type RankedKey, rankKeys } from "./rank-keys.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import { shownKey } from "../shown-key.ts";
+import { refuse } from "./check-sizes.ts";
+import { type RankedKey, rankKeys } from "./rank-keys.ts";
 
 /** A put or a delete. */
 interface Change extends RankedKey {

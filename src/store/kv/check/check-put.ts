@@ -1,7 +1,7 @@
-import type { PutCommand } from "@d-engine/codec";
-import { checkNamedLease, checkTtl } from "../leases/check-lease.js";
-import type { KvLimits } from "../limits.js";
-import { checkKey, checkValue, refuse } from "./check-sizes.js";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import { checkNamedLease, checkTtl } from "../leases/check-lease.ts";
+import type { KvLimits } from "../limits.ts";
+import { checkKey, checkValue, refuse } from "./check-sizes.ts";
 
 /** Validates a put without a TTL like `checkPut`, using only the key and value sizes. */
 export function checkPlainPut(keyBytes: number, valueBytes: number, limits: KvLimits): void {

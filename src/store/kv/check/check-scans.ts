@@ -1,8 +1,8 @@
-import type { Compare, RangeQuery, TxnCommand } from "@d-engine/codec";
-import { countsHistory } from "../handlers/txn.js";
-import type { KvStore } from "../kv-store.js";
-import { spanRange } from "../prefix-range.js";
-import { refuse } from "./check-sizes.js";
+import type { Compare, RangeQuery, TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { countsHistory } from "../handlers/txn.ts";
+import type { KvStore } from "../kv-store.ts";
+import { spanRange } from "../prefix-range.ts";
+import { refuse } from "./check-sizes.ts";
 
 /** How many times one transaction may scan all keys or the whole history. */
 const fullScansMax = 128;

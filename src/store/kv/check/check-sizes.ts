@@ -1,6 +1,6 @@
-import type { KeySpan } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { type KvLimits, originOf } from "../limits.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { KeySpan } from "../../../wire/codec/kv-command.ts";
+import { type KvLimits, originOf } from "../limits.ts";
 
 /**
  * Like the other size checks, throws `INVALID_REQUEST` naming the field, its size and the limit.

@@ -1,11 +1,12 @@
-import { TXN_DEPTH_BOUND, type TxnCommand, type TxnOperation } from "@d-engine/codec";
-import { carriesTurnClaim } from "@d-engine/codec/internal";
-import { assertNever } from "@d-engine/core";
-import { compareBytes } from "../compare-bytes.js";
-import { KV_LIMITS_DEFAULTS, type KvLimits, originOf } from "../limits.js";
-import { checkChanges } from "./check-changes.js";
-import { checkPut } from "./check-put.js";
-import { checkSpan, checkValue, refuse } from "./check-sizes.js";
+import { assertNever } from "../../../base/invariant.ts";
+import type { TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import { TXN_DEPTH_BOUND } from "../../../wire/codec/kv-txn-depth.ts";
+import { carriesTurnClaim } from "../../../wire/codec/turn-claim.ts";
+import { compareBytes } from "../compare-bytes.ts";
+import { KV_LIMITS_DEFAULTS, type KvLimits, originOf } from "../limits.ts";
+import { checkChanges } from "./check-changes.ts";
+import { checkPut } from "./check-put.ts";
+import { checkSpan, checkValue, refuse } from "./check-sizes.ts";
 
 /** Maximum nesting depth of transactions, unless they are `unlimited`. */
 export const TXN_DEPTH_MAX = 8;

@@ -1,15 +1,12 @@
-import {
-  type Compare,
-  encodeKvWrite,
-  type KvCommand,
-  Slab,
-  type TxnCommand,
-} from "@d-engine/codec";
-import { APPLY_AGAIN, type LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, put } from "../../test/commands.js";
-import type { Access } from "../auth/access.js";
-import { KvStateMachine } from "../kv-state-machine.js";
+import { applyNext, bytes, put } from "../../../../test/kv/commands.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { APPLY_AGAIN } from "../../../raft/ports/state-machine.ts";
+import type { Compare, KvCommand, TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import type { Access } from "../auth/access.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
 
 const encoded = (command: KvCommand): Uint8Array => encodeKvWrite(new Slab(), command);
 const txn = (parts: Partial<TxnCommand>): Uint8Array =>

@@ -1,16 +1,17 @@
-import type { LeaseDeadline, TxnOperation, WriteCommand } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
-import { DamagedPage } from "@d-engine/core/internal";
-import { rangesOf } from "../commands.js";
-import { hasTtl } from "../exchange/check-exchange.js";
-import { firstPutOf } from "../handlers/add.js";
-import type { KvStore } from "../kv-store.js";
-import { OWN_LEASE_IDS_FROM } from "../leases/lease.js";
-import { numberKey } from "../pages/bytes.js";
-import { checkIntact } from "../pages/check-intact.js";
-import { isReadable } from "../pages/damage-list.js";
-import { TREE_NAMES, type TreeName } from "../pages/forest.js";
-import { aboveEveryByte, isSingleKey, type KeyRange, lowestByte } from "../prefix-range.js";
+import { assertNever } from "../../../base/invariant.ts";
+import { DamagedPage } from "../../../raft/ports/page-store.ts";
+import type { LeaseDeadline, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import { rangesOf } from "../commands.ts";
+import { hasTtl } from "../exchange/check-exchange.ts";
+import { firstPutOf } from "../handlers/add.ts";
+import type { KvStore } from "../kv-store.ts";
+import { OWN_LEASE_IDS_FROM } from "../leases/lease.ts";
+import { numberKey } from "../pages/bytes.ts";
+import { checkIntact } from "../pages/check-intact.ts";
+import { isReadable } from "../pages/damage-list.ts";
+import { TREE_NAMES, type TreeName } from "../pages/forest.ts";
+import { aboveEveryByte, isSingleKey, type KeyRange, lowestByte } from "../prefix-range.ts";
 
 const everything: KeyRange = { from: "", to: aboveEveryByte };
 /** While the history or the leases have damage, a write to a range with more keys is refused. */

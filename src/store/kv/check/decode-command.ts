@@ -1,15 +1,15 @@
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { LimitError } from "../../../wire/codec/request-limits.ts";
+import type { DecodedWriteCommand, WriteCommand } from "../../../wire/codec/write-command.ts";
 import {
-  CodecError,
-  type DecodedWriteCommand,
   decodeWriteCommand,
   decodeWriteCommandWithin,
-  LimitError,
-  type WriteCommand,
-} from "@d-engine/codec";
-import { EngineError, type LogIndex } from "@d-engine/core";
-import { KV_LIMITS_DEFAULTS, type KvLimits } from "../limits.js";
-import { refuse } from "./check-sizes.js";
-import { checkTxnCount } from "./check-txn.js";
+} from "../../../wire/codec/write-command-decoder.ts";
+import { KV_LIMITS_DEFAULTS, type KvLimits } from "../limits.ts";
+import { refuse } from "./check-sizes.ts";
+import { checkTxnCount } from "./check-txn.ts";
 
 /** Decodes a committed command of any size. Throws `DATA_CORRUPTION` if it is invalid. */
 export function decodeLogged(bytes: Uint8Array, index: LogIndex): WriteCommand {

@@ -1,5 +1,6 @@
-import type { TxnCommand, WriteCommand } from "@d-engine/codec";
-import { carriesTurnClaim } from "@d-engine/codec/internal";
+import type { TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { carriesTurnClaim } from "../../../wire/codec/turn-claim.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
 import {
   BASIC_LEVEL,
   ETCD_LEVEL,
@@ -8,7 +9,7 @@ import {
   KEEP_LEASE_LEVEL,
   KV_COMMANDS_LEVEL,
   rulesOf,
-} from "../commands.js";
+} from "../commands.ts";
 
 /** The requirements for proposing a command. */
 export interface CommandDemands {

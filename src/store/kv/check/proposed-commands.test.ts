@@ -1,8 +1,9 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, cas, del } from "../../test/commands.js";
-import { KvStateMachine } from "../kv-state-machine.js";
-import { ProposedCommands } from "./proposed-commands.js";
+import { applyNext, bytes, cas, del } from "../../../../test/kv/commands.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import { ProposedCommands } from "./proposed-commands.ts";
 
 describe("ProposedCommands", () => {
   const command = { kind: "delete", key: bytes("k") } as const;

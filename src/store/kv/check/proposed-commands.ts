@@ -1,5 +1,5 @@
-import type { WriteCommand } from "@d-engine/codec";
-import { BusyMap } from "@d-engine/core/internal";
+import { BusyMap } from "../../../base/busy-map.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
 
 /** Total size of the remembered commands. Decoded, they take up to thirty times as much. */
 const bytesMax = 256 * 1024;

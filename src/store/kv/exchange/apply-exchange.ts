@@ -1,3 +1,4 @@
+import { countWork } from "../../../base/work.ts";
 import {
   asDetail,
   EXCHANGE_ENTRIES_MAX,
@@ -10,14 +11,13 @@ import {
   type ExchangeWrite,
   emptyExchange,
   type TakenEntry,
-} from "@d-engine/codec/internal";
-import { countWork } from "@d-engine/core";
-import type { KvStore } from "../kv-store.js";
-import { prefixRange } from "../prefix-range.js";
-import { recordValue } from "../records/record.js";
-import type { WriteOutcome } from "../write-outcome.js";
-import { allHold, candidatesOf, type IndexEntry, roomOf } from "./candidates.js";
-import { EntryMover, scratch } from "./entry-mover.js";
+} from "../../../wire/codec/exchange.ts";
+import type { KvStore } from "../kv-store.ts";
+import { prefixRange } from "../prefix-range.ts";
+import { recordValue } from "../records/record.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { allHold, candidatesOf, type IndexEntry, roomOf } from "./candidates.ts";
+import { EntryMover, scratch } from "./entry-mover.ts";
 
 /** A take or trim stops once it has read, written or deleted this many bytes of values. */
 const walkBytesMax = 512 * 1024;

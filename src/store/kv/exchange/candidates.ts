@@ -1,9 +1,13 @@
-import { keyToString } from "@d-engine/codec";
-import type { ExchangeCommand, ExchangeCondition, ExchangeTake } from "@d-engine/codec/internal";
-import { prefixRange } from "../prefix-range.js";
-import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
-import type { RecordReader } from "../records/record-reader.js";
-import { hasField } from "./template.js";
+import type {
+  ExchangeCommand,
+  ExchangeCondition,
+  ExchangeTake,
+} from "../../../wire/codec/exchange.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { prefixRange } from "../prefix-range.ts";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.ts";
+import type { RecordReader } from "../records/record-reader.ts";
+import { hasField } from "./template.ts";
 
 /** An entry of an index, with its whole key. */
 export interface IndexEntry {

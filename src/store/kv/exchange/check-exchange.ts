@@ -4,12 +4,12 @@ import {
   type ExchangeCondition,
   type ExchangeStep,
   type ExchangeTake,
-} from "@d-engine/codec/internal";
-import { checkKey, checkValue, refuse } from "../check/check-sizes.js";
-import { checkTxnCount } from "../check/check-txn.js";
-import { checkTtl } from "../leases/check-lease.js";
-import type { KvLimits } from "../limits.js";
-import { isTemplate } from "./template.js";
+} from "../../../wire/codec/exchange.ts";
+import { checkKey, checkValue, refuse } from "../check/check-sizes.ts";
+import { checkTxnCount } from "../check/check-txn.ts";
+import { checkTtl } from "../leases/check-lease.ts";
+import type { KvLimits } from "../limits.ts";
+import { isTemplate } from "./template.ts";
 
 /** Together these keep an exchange to a few thousand keys, so that it is applied in one step. */
 const partsMax = { changes: 1_024, writes: 1_024, conditions: 1_024, trims: 3, steps: 6 };

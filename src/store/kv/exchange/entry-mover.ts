@@ -1,8 +1,9 @@
-import { keyToString, Slab } from "@d-engine/codec";
-import { copyUnits, type ExchangeStep } from "@d-engine/codec/internal";
-import type { KvStore } from "../kv-store.js";
-import { type IndexEntry, textOf } from "./candidates.js";
-import { type Given, merged, type ParsedValue, parseObject, Variables } from "./template.js";
+import type { ExchangeStep } from "../../../wire/codec/exchange.ts";
+import { copyUnits, keyToString } from "../../../wire/codec/key-string.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import type { KvStore } from "../kv-store.ts";
+import { type IndexEntry, textOf } from "./candidates.ts";
+import { type Given, merged, type ParsedValue, parseObject, Variables } from "./template.ts";
 
 /** The longest key that a step may name. Like all limits here, it must be the same on every node. */
 const stepKeyBytesMax = 4_096;

@@ -1,9 +1,13 @@
-import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
-import type { ExchangeCommand, ExchangeTake } from "@d-engine/codec/internal";
-import { exchangeResultIn } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
-import { applyAs, guardedMachine, kvWrite } from "../../test/auth-commands.js";
-import { applyNext, bytes, machineWith, put, text } from "../../test/commands.js";
+import { applyAs, guardedMachine, kvWrite } from "../../../../test/kv/auth-commands.ts";
+import { applyNext, bytes, machineWith, put, text } from "../../../../test/kv/commands.ts";
+import {
+  type ExchangeCommand,
+  type ExchangeTake,
+  exchangeResultIn,
+} from "../../../wire/codec/exchange.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
 
 const plain = { value: "", field: "", ttlMs: 0, isOptional: false };
 const take: ExchangeTake = {

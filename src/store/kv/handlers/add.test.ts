@@ -1,7 +1,8 @@
-import { appendStamp, encodeKvWrite, Slab } from "@d-engine/codec";
-import type { AddCommand } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, machineWith, put, scanned } from "../../test/commands.js";
+import { applyNext, bytes, machineWith, put, scanned } from "../../../../test/kv/commands.ts";
+import type { AddCommand } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
 
 const slab = new Slab();
 const max = Number.MAX_SAFE_INTEGER;

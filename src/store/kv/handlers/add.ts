@@ -1,11 +1,12 @@
-import { keyToString, type PutCommand, type RangeQuery, stringToKey } from "@d-engine/codec";
-import type { AddCommand } from "@d-engine/codec/internal";
-import type { KvStore } from "../kv-store.js";
-import { readRange } from "../query/read-range.js";
-import { recordValue, valueBytes } from "../records/record.js";
-import type { WriteOutcome } from "../write-outcome.js";
-import { setKey } from "./put.js";
-import { TXN_RESULT_BYTES_MAX } from "./txn.js";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
+import type { AddCommand, RangeQuery } from "../../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import type { KvStore } from "../kv-store.ts";
+import { readRange } from "../query/read-range.ts";
+import { recordValue, valueBytes } from "../records/record.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { setKey } from "./put.ts";
+import { TXN_RESULT_BYTES_MAX } from "./txn.ts";
 
 /** The length of the longest value of a counter, which is -(2^53 - 1). */
 export const COUNTER_BYTES_MAX = 17;

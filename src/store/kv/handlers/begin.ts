@@ -1,6 +1,6 @@
-import type { BeginCommand } from "@d-engine/codec";
-import type { KvStore } from "../kv-store.js";
-import type { WriteOutcome } from "../write-outcome.js";
+import type { BeginCommand } from "../../../wire/codec/kv-command.ts";
+import type { KvStore } from "../kv-store.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
 
 /**
  * Moves a new store to revision 1, so that its first write gets revision 2, as in etcd. Or raises

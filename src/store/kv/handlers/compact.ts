@@ -1,8 +1,8 @@
-import type { CompactCommand } from "@d-engine/codec";
-import { compacted, futureRevision } from "../history/revision-refusals.js";
-import type { KvStore } from "../kv-store.js";
-import { refused } from "../leases/lease-store.js";
-import type { WriteOutcome } from "../write-outcome.js";
+import type { CompactCommand } from "../../../wire/codec/kv-command.ts";
+import { compacted, futureRevision } from "../history/revision-refusals.ts";
+import type { KvStore } from "../kv-store.ts";
+import { refused } from "../leases/lease-store.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
 
 /**
  * Discards values overwritten or deleted before a revision, at the same log position on every

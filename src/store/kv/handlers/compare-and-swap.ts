@@ -1,8 +1,9 @@
-import { type CompareAndSwapCommand, keyToString } from "@d-engine/codec";
-import { compareBytes } from "../compare-bytes.js";
-import type { KvStore } from "../kv-store.js";
-import { type KvRecord, recordValue } from "../records/record.js";
-import type { WriteOutcome } from "../write-outcome.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { CompareAndSwapCommand } from "../../../wire/codec/write-command.ts";
+import { compareBytes } from "../compare-bytes.ts";
+import type { KvStore } from "../kv-store.ts";
+import { type KvRecord, recordValue } from "../records/record.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
 
 /**
  * Sets the key if it holds exactly the expected bytes. With no expected value, the key must be

@@ -1,11 +1,12 @@
-import { type DeleteRangeCommand, type KeySpan, keyToString } from "@d-engine/codec";
-import { countWork } from "@d-engine/core";
-import type { KvStore } from "../kv-store.js";
-import { refused } from "../leases/lease-store.js";
-import { type InParts, PART_KEYS, runToCompletion } from "../parts.js";
-import { type KeyRange, spanRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/record-reader.js";
-import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
+import { countWork } from "../../../base/work.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { DeleteRangeCommand, KeySpan } from "../../../wire/codec/kv-command.ts";
+import type { KvStore } from "../kv-store.ts";
+import { refused } from "../leases/lease-store.ts";
+import { type InParts, PART_KEYS, runToCompletion } from "../parts.ts";
+import { type KeyRange, spanRange } from "../prefix-range.ts";
+import type { RecordReader } from "../records/record-reader.ts";
+import type { WriteOutcome, WriteRefusal } from "../write-outcome.ts";
 
 /** Deletes a range of keys in byte order, in one revision. An empty range creates no revision. */
 export function applyDeleteRange(store: KvStore, command: DeleteRangeCommand): WriteOutcome {

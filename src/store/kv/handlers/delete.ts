@@ -1,6 +1,7 @@
-import { type DeleteCommand, keyToString } from "@d-engine/codec";
-import type { KvStore } from "../kv-store.js";
-import type { WriteOutcome } from "../write-outcome.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { DeleteCommand } from "../../../wire/codec/write-command.ts";
+import type { KvStore } from "../kv-store.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
 
 /** Deletes a key. Deleting a missing key succeeds and changes nothing. */
 export function applyDelete(store: KvStore, command: DeleteCommand): WriteOutcome {

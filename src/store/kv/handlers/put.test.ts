@@ -1,7 +1,9 @@
-import { appendStamp, encodeKvWrite, type KvCommand, Slab, type TxnCommand } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, machineWith, put, scanned } from "../../test/commands.js";
-import { KvStateMachine } from "../index.js";
+import { applyNext, bytes, machineWith, put, scanned } from "../../../../test/kv/commands.ts";
+import type { KvCommand, TxnCommand } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
 
 const slab = new Slab();
 const write = (command: KvCommand) => encodeKvWrite(slab, command);

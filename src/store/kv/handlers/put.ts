@@ -1,10 +1,11 @@
-import { keyToString, type PutCommand } from "@d-engine/codec";
-import type { KvStore } from "../kv-store.js";
-import { refused } from "../leases/lease-store.js";
-import type { PlainPut } from "../plain-put.js";
-import { recordValue } from "../records/record.js";
-import { shownKey } from "../shown-key.js";
-import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import type { KvStore } from "../kv-store.ts";
+import { refused } from "../leases/lease-store.ts";
+import type { PlainPut } from "../plain-put.ts";
+import { recordValue } from "../records/record.ts";
+import { shownKey } from "../shown-key.ts";
+import type { WriteOutcome, WriteRefusal } from "../write-outcome.ts";
 
 /**
  * Sets a key unconditionally. This counts as a change even if the value is the same. The put's

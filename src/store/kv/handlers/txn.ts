@@ -1,21 +1,21 @@
+import { countWork } from "../../../base/work.ts";
 import type {
-  PutCommand,
   RangeQuery,
   TxnCommand,
   TxnOperationResult,
   TxnResult,
-} from "@d-engine/codec";
-import { countWork } from "@d-engine/core";
-import { PastRecords } from "../history/past-records.js";
-import type { KvStore } from "../kv-store.js";
-import { refused } from "../leases/lease-store.js";
-import { type InParts, PART_KEYS } from "../parts.js";
-import { entryBytes, readRange } from "../query/read-range.js";
-import { planInParts, planRefusal, type TxnPlan } from "../txn/txn-plan.js";
-import type { WriteOutcome } from "../write-outcome.js";
-import { removeKey } from "./delete.js";
-import { keysInSpan, removeSpan } from "./delete-range.js";
-import { setKey } from "./put.js";
+} from "../../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import { PastRecords } from "../history/past-records.ts";
+import type { KvStore } from "../kv-store.ts";
+import { refused } from "../leases/lease-store.ts";
+import { type InParts, PART_KEYS } from "../parts.ts";
+import { entryBytes, readRange } from "../query/read-range.ts";
+import { planInParts, planRefusal, type TxnPlan } from "../txn/txn-plan.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { removeKey } from "./delete.ts";
+import { keysInSpan, removeSpan } from "./delete-range.ts";
+import { setKey } from "./put.ts";
 
 /**
  * Executes one branch in order, in a single revision. All checks run before the first change, so a

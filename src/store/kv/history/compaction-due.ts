@@ -1,5 +1,5 @@
-import type { KvLimits } from "../limits.js";
-import type { History } from "./history.js";
+import type { KvLimits } from "../limits.ts";
+import type { History } from "./history.ts";
 
 /**
  * Returns the compaction revision that would free a quarter of the history limit, or `undefined` if

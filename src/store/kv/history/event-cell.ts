@@ -1,16 +1,17 @@
-import { keyToString, varintSize } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { ADDRESS_BYTES } from "../pages/address.js";
-import { getUint32, NUMBER_KEY_BYTES, numberAt, putUint32, putVarint } from "../pages/bytes.js";
-import type { Cell } from "../pages/cell.js";
-import type { Cursor } from "../pages/cursor.js";
-import type { Page } from "../pages/page.js";
-import type { SearchKey } from "../pages/search-key.js";
-import type { Tree } from "../pages/tree.js";
-import type { TreeReader } from "../pages/tree-reader.js";
-import type { KvRecord } from "../records/record.js";
-import { RecordParts } from "../records/record-parts.js";
-import type { KvEvent } from "./kv-event.js";
+import { invariant } from "../../../base/invariant.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import { ADDRESS_BYTES } from "../pages/address.ts";
+import { getUint32, NUMBER_KEY_BYTES, numberAt, putUint32, putVarint } from "../pages/bytes.ts";
+import type { Cell } from "../pages/cell.ts";
+import type { Cursor } from "../pages/cursor.ts";
+import type { Page } from "../pages/page.ts";
+import type { SearchKey } from "../pages/search-key.ts";
+import type { Tree } from "../pages/tree.ts";
+import type { TreeReader } from "../pages/tree-reader.ts";
+import type { KvRecord } from "../records/record.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import type { KvEvent } from "./kv-event.ts";
 
 /**
  * An event is a cell whose key is its revision (7 bytes) and its index in that revision (4 bytes).

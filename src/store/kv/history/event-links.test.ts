@@ -1,11 +1,12 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { applyNext, bytes, put } from "../../test/commands.js";
-import { drawFrom, PagedMachine } from "../../test/paged-machine.js";
-import type { HistoryEvents } from "./history.js";
-import type { KvEvent } from "./kv-event.js";
+import { applyNext, bytes, put } from "../../../../test/kv/commands.ts";
+import { drawFrom, PagedMachine } from "../../../../test/kv/paged-machine.ts";
+import { repeats } from "../../../../tools/checks/thorough.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import type { HistoryEvents } from "./history.ts";
+import type { KvEvent } from "./kv-event.ts";
 
 interface Change {
   readonly revision: number;

@@ -1,14 +1,15 @@
-import { countWork, invariant } from "@d-engine/core";
-import { numberKey } from "../pages/bytes.js";
-import type { Forest } from "../pages/forest.js";
-import type { SearchKey } from "../pages/search-key.js";
-import type { Tree } from "../pages/tree.js";
-import { RECIPES_ROOT } from "../prefix-range.js";
-import type { RecordParts } from "../records/record-parts.js";
-import { appendEvent, EventCell, type EventTrees, type NewEvent } from "./event-cell.js";
-import { type EventVisitor, eventBytes, type KvEvent } from "./kv-event.js";
-import { type RevisionEvents, StoredRevision } from "./revision-events.js";
-import { RevisionIndex } from "./revision-index.js";
+import { invariant } from "../../../base/invariant.ts";
+import { countWork } from "../../../base/work.ts";
+import { numberKey } from "../pages/bytes.ts";
+import type { Forest } from "../pages/forest.ts";
+import type { SearchKey } from "../pages/search-key.ts";
+import type { Tree } from "../pages/tree.ts";
+import { RECIPES_ROOT } from "../prefix-range.ts";
+import type { RecordParts } from "../records/record-parts.ts";
+import { appendEvent, EventCell, type EventTrees, type NewEvent } from "./event-cell.ts";
+import { type EventVisitor, eventBytes, type KvEvent } from "./kv-event.ts";
+import { type RevisionEvents, StoredRevision } from "./revision-events.ts";
+import { RevisionIndex } from "./revision-index.ts";
 
 /** A place between two events: the number and the `eventBytes` of all events ever added before it. */
 export interface LogPosition {

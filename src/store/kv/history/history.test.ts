@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { KvStore } from "../kv-store.js";
-import { prefixRange } from "../prefix-range.js";
-import type { History } from "./history.js";
-import { BLOCK_EVENTS } from "./presence-changes.js";
+import { KvStore } from "../kv-store.ts";
+import { prefixRange } from "../prefix-range.ts";
+import type { History } from "./history.ts";
+import { BLOCK_EVENTS } from "./presence-changes.ts";
 
 const value = new Uint8Array(10);
 

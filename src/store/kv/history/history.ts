@@ -1,19 +1,19 @@
-import type { Forest } from "../pages/forest.js";
-import { SearchKey } from "../pages/search-key.js";
-import type { KeyRange } from "../prefix-range.js";
-import type { KvRecord } from "../records/record.js";
-import { RecordParts } from "../records/record-parts.js";
-import { type ValueLocation, ValueSlabs } from "../records/value-slabs.js";
+import type { Forest } from "../pages/forest.ts";
+import { SearchKey } from "../pages/search-key.ts";
+import type { KeyRange } from "../prefix-range.ts";
+import type { KvRecord } from "../records/record.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import { type ValueLocation, ValueSlabs } from "../records/value-slabs.ts";
 import {
   EventLog,
   type LogPosition,
   mayBeLinked,
   type PutVisitor,
   visitEvents,
-} from "./event-log.js";
-import type { EventVisitor, KvEvent } from "./kv-event.js";
-import { type PresenceChange, PresenceChanges } from "./presence-changes.js";
-import type { RevisionEvents } from "./revision-events.js";
+} from "./event-log.ts";
+import type { EventVisitor, KvEvent } from "./kv-event.ts";
+import { type PresenceChange, PresenceChanges } from "./presence-changes.ts";
+import type { RevisionEvents } from "./revision-events.ts";
 
 /** How far back the history goes. */
 export interface HistoryBounds {

@@ -1,4 +1,4 @@
-import type { KvRecord } from "../records/record.js";
+import type { KvRecord } from "../records/record.ts";
 
 /**
  * An immutable record of one revision's change to one key.

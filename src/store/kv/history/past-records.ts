@@ -1,15 +1,16 @@
-import { countWork, invariant } from "@d-engine/core";
-import type { KeyRange } from "../prefix-range.js";
+import { invariant } from "../../../base/invariant.ts";
+import { countWork } from "../../../base/work.ts";
+import type { KeyRange } from "../prefix-range.ts";
 import {
   ascending,
   descending,
   type Gone,
   type MergedRecords,
   visitMerged,
-} from "../records/merged-records.js";
-import type { KvRecord } from "../records/record.js";
-import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
-import type { History } from "./history.js";
+} from "../records/merged-records.ts";
+import type { KvRecord } from "../records/record.ts";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.ts";
+import type { History } from "./history.ts";
 
 /**
  * The records at a past, uncompacted revision. They are reconstructed by undoing later events on

@@ -1,8 +1,8 @@
-import { countWork } from "@d-engine/core";
-import { compareKeys, type KeyRange } from "../prefix-range.js";
-import { ascending, descending } from "../records/merged-records.js";
-import { EventCell } from "./event-cell.js";
-import type { EventLog } from "./event-log.js";
+import { countWork } from "../../../base/work.ts";
+import { compareKeys, type KeyRange } from "../prefix-range.ts";
+import { ascending, descending } from "../records/merged-records.ts";
+import { EventCell } from "./event-cell.ts";
+import type { EventLog } from "./event-log.ts";
 
 /** An event that created or deleted a key. */
 export interface PresenceChange {

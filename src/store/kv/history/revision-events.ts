@@ -1,8 +1,8 @@
-import { invariant } from "@d-engine/core";
-import type { Cursor } from "../pages/cursor.js";
-import type { Tree } from "../pages/tree.js";
-import { EventCell, type EventTrees } from "./event-cell.js";
-import type { KvEvent } from "./kv-event.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { Cursor } from "../pages/cursor.ts";
+import type { Tree } from "../pages/tree.ts";
+import { EventCell, type EventTrees } from "./event-cell.ts";
+import type { KvEvent } from "./kv-event.ts";
 
 /**
  * All events of one revision, in order. Event objects are created on demand, so a reader that

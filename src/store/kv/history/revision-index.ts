@@ -1,6 +1,6 @@
-import { countWork } from "@d-engine/core";
-import type { KvEvent } from "./kv-event.js";
-import type { RevisionEvents } from "./revision-events.js";
+import { countWork } from "../../../base/work.ts";
+import type { KvEvent } from "./kv-event.ts";
+import type { RevisionEvents } from "./revision-events.ts";
 
 /** Looks up one revision's events by key. Built once for a revision with many events. */
 export class RevisionIndex {

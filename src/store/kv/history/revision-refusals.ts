@@ -1,4 +1,4 @@
-import type { WriteRefusal } from "../write-outcome.js";
+import type { WriteRefusal } from "../write-outcome.ts";
 
 export function compacted(revision: number, oldest: number): WriteRefusal {
   const message =

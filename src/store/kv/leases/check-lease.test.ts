@@ -1,8 +1,8 @@
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { LEASE_TTL_MS_MAX } from "./bounds.js";
-import { checkLeaseGrant, checkLeaseId, checkLeaseLimit, checkSessionMark } from "./check-lease.js";
-import { LeaseTable } from "./lease-table.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { LEASE_TTL_MS_MAX } from "./bounds.ts";
+import { checkLeaseGrant, checkLeaseId, checkLeaseLimit, checkSessionMark } from "./check-lease.ts";
+import { LeaseTable } from "./lease-table.ts";
 
 const grant = { kind: "leaseGrant", id: 0, ttlMs: 1, session: false } as const;
 const mark = { id: 1, sequence: 2, acknowledged: 1 };

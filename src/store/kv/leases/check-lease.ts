@@ -1,8 +1,8 @@
-import type { LeaseGrantCommand, SessionMark } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import { LEASE_KEYS_MOST, LEASE_TTL_MS_MAX, SESSION_TTL_MS_MIN } from "./bounds.js";
-import { isAlias, OWN_LEASE_IDS_FROM } from "./lease.js";
-import type { LeaseTable } from "./lease-table.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LeaseGrantCommand, SessionMark } from "../../../wire/codec/kv-command.ts";
+import { LEASE_KEYS_MOST, LEASE_TTL_MS_MAX, SESSION_TTL_MS_MIN } from "./bounds.ts";
+import { isAlias, OWN_LEASE_IDS_FROM } from "./lease.ts";
+import type { LeaseTable } from "./lease-table.ts";
 
 /** Rejects an invalid grant before it enters the log, naming the violated limit. */
 export function checkLeaseGrant({ id, ttlMs, session, ...others }: LeaseGrantCommand): void {

@@ -1,4 +1,4 @@
-import { type KeyRange, lowerBound } from "../prefix-range.js";
+import { type KeyRange, lowerBound } from "../prefix-range.ts";
 
 /**
  * Remembers what searches have learned about the deadlines on one clock, so that a large range is

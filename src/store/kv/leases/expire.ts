@@ -1,8 +1,8 @@
-import type { ExpireCommand } from "@d-engine/codec";
-import type { InParts } from "../parts.js";
-import type { WriteOutcome } from "../write-outcome.js";
-import { EXPIRE_KEYS_MAX } from "./bounds.js";
-import { endLeases, type LeaseStore } from "./lease-store.js";
+import type { ExpireCommand } from "../../../wire/codec/kv-command.ts";
+import type { InParts } from "../parts.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { EXPIRE_KEYS_MAX } from "./bounds.ts";
+import { endLeases, type LeaseStore } from "./lease-store.ts";
 
 const expiriesMax = 1_024;
 

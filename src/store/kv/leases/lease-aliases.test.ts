@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { Forest } from "../pages/forest.js";
-import { ENDED_ALIASES_MAX } from "./bounds.js";
-import { LeaseAliases } from "./lease-aliases.js";
+import { Forest } from "../pages/forest.ts";
+import { ENDED_ALIASES_MAX } from "./bounds.ts";
+import { LeaseAliases } from "./lease-aliases.ts";
 
 it("keeps only the most recent aliases of ended leases", () => {
   const aliases = new LeaseAliases(new Forest().trees.aliases);

@@ -1,9 +1,9 @@
-import { BTree } from "../btree.js";
-import { numberKey } from "../pages/bytes.js";
-import type { Tree } from "../pages/tree.js";
-import type { TreeReader } from "../pages/tree-reader.js";
-import { ENDED_ALIASES_MAX } from "./bounds.js";
-import { aliasHalves, putNumbers, removeCell } from "./lease-trees.js";
+import { BTree } from "../btree.ts";
+import { numberKey } from "../pages/bytes.ts";
+import type { Tree } from "../pages/tree.ts";
+import type { TreeReader } from "../pages/tree-reader.ts";
+import { ENDED_ALIASES_MAX } from "./bounds.ts";
+import { aliasHalves, putNumbers, removeCell } from "./lease-trees.ts";
 
 /** An ended lease that had an alias. */
 export interface EndedLease {

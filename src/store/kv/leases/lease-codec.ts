@@ -1,12 +1,9 @@
-import {
-  aliasSize,
-  type Reader,
-  refuseUnknownField,
-  varintSize,
-  Writer,
-  writeAlias,
-} from "@d-engine/codec";
-import type { LeaseClock } from "./lease-table.js";
+import { aliasSize, writeAlias } from "../../../wire/codec/alias.ts";
+import type { Reader } from "../../../wire/codec/reader.ts";
+import { refuseUnknownField } from "../../../wire/codec/unknown-field.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import type { LeaseClock } from "./lease-table.ts";
 
 /** Encodes lease records in snapshots as `d_engine.kv.v1` messages. */
 

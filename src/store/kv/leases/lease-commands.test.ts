@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { LeaseStoreTwin } from "../../test/lease-store.js";
-import { OWN_LEASE_IDS_FROM } from "./lease.js";
-import { applyTime } from "./time.js";
+import { LeaseStoreTwin } from "../../../../test/kv/lease-store.ts";
+import { OWN_LEASE_IDS_FROM } from "./lease.ts";
+import { applyTime } from "./time.ts";
 
 const second = 1_000;
 

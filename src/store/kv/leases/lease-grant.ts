@@ -1,9 +1,9 @@
-import type { LeaseGrantCommand } from "@d-engine/codec";
-import type { LogIndex } from "@d-engine/core";
-import type { WriteOutcome } from "../write-outcome.js";
-import { OWN_LEASE_IDS_FROM } from "./lease.js";
-import { type LeaseStore, refused } from "./lease-store.js";
-import type { LeaseTable } from "./lease-table.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { LeaseGrantCommand } from "../../../wire/codec/kv-command.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { OWN_LEASE_IDS_FROM } from "./lease.ts";
+import { type LeaseStore, refused } from "./lease-store.ts";
+import type { LeaseTable } from "./lease-table.ts";
 
 /**
  * Grants a lease starting at the state machine's time, which the command's timestamp has just

@@ -1,7 +1,7 @@
-import type { LeaseKeepAliveCommand } from "@d-engine/codec";
-import type { WriteOutcome } from "../write-outcome.js";
-import { type LeaseStore, refused } from "./lease-store.js";
-import { leaseNotFound } from "./lease-table.js";
+import type { LeaseKeepAliveCommand } from "../../../wire/codec/kv-command.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { type LeaseStore, refused } from "./lease-store.ts";
+import { leaseNotFound } from "./lease-table.ts";
 
 /**
  * Renews a lease for its full TTL, without advancing the revision. An overdue lease can be renewed

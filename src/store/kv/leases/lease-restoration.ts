@@ -1,9 +1,9 @@
-import { assertNever } from "@d-engine/core";
-import type { Forest } from "../pages/forest.js";
-import { SessionTable } from "../sessions/session-table.js";
-import { keysMaxOf, type Lease } from "./lease.js";
-import { corruptLeases, type LeasePart } from "./lease-snapshot-reader.js";
-import { LeaseTable } from "./lease-table.js";
+import { assertNever } from "../../../base/invariant.ts";
+import type { Forest } from "../pages/forest.ts";
+import { SessionTable } from "../sessions/session-table.ts";
+import { keysMaxOf, type Lease } from "./lease.ts";
+import { corruptLeases, type LeasePart } from "./lease-snapshot-reader.ts";
+import { LeaseTable } from "./lease-table.ts";
 
 /** Rebuilds leases and sessions from a snapshot. Key records come first and name their leases. */
 export class LeaseRestoration {

@@ -1,8 +1,8 @@
-import type { LeaseRevokeCommand } from "@d-engine/codec";
-import type { InParts } from "../parts.js";
-import type { WriteOutcome } from "../write-outcome.js";
-import { endLeases, type LeaseStore, refused } from "./lease-store.js";
-import { leaseNotFound } from "./lease-table.js";
+import type { LeaseRevokeCommand } from "../../../wire/codec/kv-command.ts";
+import type { InParts } from "../parts.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { endLeases, type LeaseStore, refused } from "./lease-store.ts";
+import { leaseNotFound } from "./lease-table.ts";
 
 /**
  * Revokes a lease and deletes its keys in one revision. A lease without keys creates no revision.

@@ -1,13 +1,14 @@
-import { Reader } from "@d-engine/codec";
-import { EngineError, type SnapshotRecord } from "@d-engine/core";
-import { readOutcome, readSession, type StoredSession } from "../sessions/session-codec.js";
-import type { StoredOutcome } from "../sessions/stored-outcome.js";
-import { isAlias, type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
-import type { EndedLease } from "./lease-aliases.js";
-import { readEndedLease, readLease, readLeaseState } from "./lease-codec.js";
-import { LEASE_NAMESPACE } from "./lease-snapshot.js";
-import type { LeaseClock } from "./lease-table.js";
-import { numberedKey, numbersOf } from "./numbered-key.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { readOutcome, readSession, type StoredSession } from "../sessions/session-codec.ts";
+import type { StoredOutcome } from "../sessions/stored-outcome.ts";
+import { isAlias, type Lease, OWN_LEASE_IDS_FROM } from "./lease.ts";
+import type { EndedLease } from "./lease-aliases.ts";
+import { readEndedLease, readLease, readLeaseState } from "./lease-codec.ts";
+import { LEASE_NAMESPACE } from "./lease-snapshot.ts";
+import type { LeaseClock } from "./lease-table.ts";
+import { numberedKey, numbersOf } from "./numbered-key.ts";
 
 /** The contents of one lease or session record in a snapshot. */
 export type LeasePart =

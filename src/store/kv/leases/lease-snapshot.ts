@@ -1,9 +1,9 @@
-import type { SnapshotRecord } from "@d-engine/core";
-import { encodeOutcome, encodeSession } from "../sessions/session-codec.js";
-import type { SessionView } from "../sessions/session-table.js";
-import { encodeEndedLease, encodeLease, encodeLeaseState } from "./lease-codec.js";
-import type { LeaseView } from "./lease-table.js";
-import { numberedKey } from "./numbered-key.js";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { encodeOutcome, encodeSession } from "../sessions/session-codec.ts";
+import type { SessionView } from "../sessions/session-table.ts";
+import { encodeEndedLease, encodeLease, encodeLeaseState } from "./lease-codec.ts";
+import type { LeaseView } from "./lease-table.ts";
+import { numberedKey } from "./numbered-key.ts";
 
 /**
  * Key prefixes of the lease and session records in a snapshot, in order: ended leases with an

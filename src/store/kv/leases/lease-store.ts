@@ -1,8 +1,8 @@
-import { countWork } from "@d-engine/core";
-import { type InParts, PART_KEYS } from "../parts.js";
-import type { SessionTable } from "../sessions/session-table.js";
-import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
-import type { LeaseTable } from "./lease-table.js";
+import { countWork } from "../../../base/work.ts";
+import { type InParts, PART_KEYS } from "../parts.ts";
+import type { SessionTable } from "../sessions/session-table.ts";
+import type { WriteOutcome, WriteRefusal } from "../write-outcome.ts";
+import type { LeaseTable } from "./lease-table.ts";
 
 /** The parts of the store that lease commands use. */
 export interface LeaseStore {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { repeats } from "../../../../tools/checks/thorough.js";
-import { Forest } from "../pages/forest.js";
-import { EXPIRE_LEASES_MAX, LEASE_KEYS_MAX } from "./bounds.js";
-import { OWN_LEASE_IDS_FROM } from "./lease.js";
-import { LeaseTable } from "./lease-table.js";
+import { repeats } from "../../../../tools/checks/thorough.ts";
+import { Forest } from "../pages/forest.ts";
+import { EXPIRE_LEASES_MAX, LEASE_KEYS_MAX } from "./bounds.ts";
+import { OWN_LEASE_IDS_FROM } from "./lease.ts";
+import { LeaseTable } from "./lease-table.ts";
 
 describe("LeaseTable", () => {
   it("hides implicit leases from clients and counts them separately", () => {

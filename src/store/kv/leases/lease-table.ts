@@ -1,19 +1,19 @@
-import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { numberKey } from "../pages/bytes.js";
-import { Forest } from "../pages/forest.js";
-import type { Tree } from "../pages/tree.js";
-import { TreeRecords } from "../records/tree-records.js";
-import type { WriteRefusal } from "../write-outcome.js";
-import { EXPIRE_BYTES_MAX, EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "./bounds.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { ExpireCommand, LeaseDeadline } from "../../../wire/codec/kv-command.ts";
+import { numberKey } from "../pages/bytes.ts";
+import { Forest } from "../pages/forest.ts";
+import type { Tree } from "../pages/tree.ts";
+import { TreeRecords } from "../records/tree-records.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
+import { EXPIRE_BYTES_MAX, EXPIRE_KEYS_MAX, EXPIRE_LEASES_MAX } from "./bounds.ts";
 import {
   keysMaxOf,
   type Lease,
   type LeaseOptions,
   OWN_LEASE_IDS_FROM,
   visibleLease,
-} from "./lease.js";
-import { type EndedLease, LeaseAliases } from "./lease-aliases.js";
+} from "./lease.ts";
+import { type EndedLease, LeaseAliases } from "./lease-aliases.ts";
 import {
   Deadlines,
   findLease,
@@ -22,7 +22,7 @@ import {
   leasesWithIds,
   putLease,
   removeCell,
-} from "./lease-trees.js";
+} from "./lease-trees.ts";
 
 /** The table's state other than the leases and derived data. */
 export interface LeaseClock {

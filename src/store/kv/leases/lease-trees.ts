@@ -1,12 +1,14 @@
-import { keyToString, type LeaseDeadline, varintSize } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { NUMBER_KEY_BYTES, numberAt, numberKey, putVarint } from "../pages/bytes.js";
-import type { Cell } from "../pages/cell.js";
-import type { Tree } from "../pages/tree.js";
-import type { TreeReader } from "../pages/tree-reader.js";
-import type { KeyRange } from "../prefix-range.js";
-import { DeadlineBounds } from "./deadline-bounds.js";
-import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
+import { invariant } from "../../../base/invariant.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { LeaseDeadline } from "../../../wire/codec/kv-command.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import { NUMBER_KEY_BYTES, numberAt, numberKey, putVarint } from "../pages/bytes.ts";
+import type { Cell } from "../pages/cell.ts";
+import type { Tree } from "../pages/tree.ts";
+import type { TreeReader } from "../pages/tree-reader.ts";
+import type { KeyRange } from "../prefix-range.ts";
+import { DeadlineBounds } from "./deadline-bounds.ts";
+import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.ts";
 
 /** Writes a cell whose payload is a list of varints. Returns whether the key existed. */
 export function putNumbers(tree: Tree, key: string, numbers: readonly number[]): boolean {

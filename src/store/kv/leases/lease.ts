@@ -1,4 +1,4 @@
-import { LEASE_KEYS_MAX } from "./bounds.js";
+import { LEASE_KEYS_MAX } from "./bounds.ts";
 
 /**
  * A time to live shared by keys, which are deleted when it ends. Immutable: a keep-alive creates a

@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 
 /** Builds a record key that sorts numerically: a namespace byte, then big-endian uint64s. */
 export function numberedKey(namespace: number, ...numbers: readonly number[]): Uint8Array {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from "vitest";
-import { drawFrom } from "../../test/paged-machine.js";
-import { KvStore } from "../kv-store.js";
-import { DeadlineBounds } from "./deadline-bounds.js";
-import { overdueKeys } from "./overdue-keys.js";
+import { drawFrom } from "../../../../test/kv/paged-machine.ts";
+import { KvStore } from "../kv-store.ts";
+import { DeadlineBounds } from "./deadline-bounds.ts";
+import { overdueKeys } from "./overdue-keys.ts";
 
 const nameOf = (at: number) => String(at).padStart(5, "0");
 

@@ -1,9 +1,9 @@
-import type { LeaseDeadline } from "@d-engine/codec";
-import { type KeyRange, lowestByte } from "../prefix-range.js";
-import { type KvRecord, valueBytes } from "../records/record.js";
-import type { RecordReader } from "../records/record-reader.js";
-import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.js";
-import { LeaseTable, type LeaseView } from "./lease-table.js";
+import type { LeaseDeadline } from "../../../wire/codec/kv-command.ts";
+import { type KeyRange, lowestByte } from "../prefix-range.ts";
+import { type KvRecord, valueBytes } from "../records/record.ts";
+import type { RecordReader } from "../records/record-reader.ts";
+import { type Lease, OWN_LEASE_IDS_FROM } from "./lease.ts";
+import { LeaseTable, type LeaseView } from "./lease-table.ts";
 
 /** What one search may spend on large ranges, in small keys: a few milliseconds of work. */
 export const OVERDUE_SEARCH_KEYS = 8_192;

@@ -1,4 +1,4 @@
-import { getUint32, getUint40, putUint32, putUint40 } from "./bytes.js";
+import { getUint32, getUint40, putUint32, putUint40 } from "./bytes.ts";
 
 /**
  * The location of a page or a large value. It includes the checksum of its target, so that a

@@ -1,4 +1,4 @@
-import { getUint32, putUint32 } from "@d-engine/core/internal";
+import { getUint32, putUint32 } from "../../../base/little-endian.ts";
 
 export { getUint32, putUint32 };
 

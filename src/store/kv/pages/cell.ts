@@ -1,6 +1,7 @@
-import { keyToString, varintSize } from "@d-engine/codec";
-import { ADDRESS_BYTES } from "./address.js";
-import { NO_BYTES } from "./bytes.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import { ADDRESS_BYTES } from "./address.ts";
+import { NO_BYTES } from "./bytes.ts";
 
 /**
  * Reads one cell of a page in place. It is valid until its page changes or another page is loaded.

@@ -1,7 +1,7 @@
-import type { KeyRange } from "../prefix-range.js";
-import { Page } from "./page.js";
-import { SearchKey } from "./search-key.js";
-import type { TreeReader } from "./tree-reader.js";
+import type { KeyRange } from "../prefix-range.ts";
+import { Page } from "./page.ts";
+import { SearchKey } from "./search-key.ts";
+import type { TreeReader } from "./tree-reader.ts";
 
 /**
  * Throws `DamagedPage` if a range has a page or a large value that is known to be damaged. It compares

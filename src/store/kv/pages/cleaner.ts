@@ -1,10 +1,10 @@
-import type { CleaningEffort } from "@d-engine/core/internal";
-import { Cell } from "./cell.js";
-import { isReadable } from "./damage-list.js";
-import { Page } from "./page.js";
-import type { FileUse, PageSpace } from "./page-space.js";
-import { SearchKey } from "./search-key.js";
-import type { Tree } from "./tree.js";
+import type { CleaningEffort } from "../../../raft/ports/page-store.ts";
+import { Cell } from "./cell.ts";
+import { isReadable } from "./damage-list.ts";
+import { Page } from "./page.ts";
+import type { FileUse, PageSpace } from "./page-space.ts";
+import { SearchKey } from "./search-key.ts";
+import type { Tree } from "./tree.ts";
 
 /**
  * For each effort: the garbage per live byte at which cleaning begins, the live share below which

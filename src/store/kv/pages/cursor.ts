@@ -1,7 +1,7 @@
-import { Cell } from "./cell.js";
-import type { Page } from "./page.js";
-import type { Pager } from "./pager.js";
-import type { SearchKey } from "./search-key.js";
+import { Cell } from "./cell.ts";
+import type { Page } from "./page.ts";
+import type { Pager } from "./pager.ts";
+import type { SearchKey } from "./search-key.ts";
 
 /**
  * A position in a tree: at a cell, or after the last cell of a leaf. Its pages may be unloaded at

@@ -1,6 +1,6 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import { DamagedPage, type KnownDamage, type PageSource } from "@d-engine/core/internal";
-import { type Address, endToProbe } from "./address.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { DamagedPage, type KnownDamage, type PageSource } from "../../../raft/ports/page-store.ts";
+import { type Address, endToProbe } from "./address.ts";
 
 interface Finding {
   readonly error: DamagedPage;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { FilePins } from "./file-pins.js";
+import { FilePins } from "./file-pins.ts";
 
 it("keeps a view's files for its reader, but not for a later reader that overlaps it", () => {
   const pins = new FilePins();

@@ -1,18 +1,19 @@
-import { type Reader, Writer } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 import type {
   ChangedPages,
   CleaningEffort,
   CleaningPass,
   PageFlush,
-} from "@d-engine/core/internal";
-import { chooseVictims, relocate } from "./cleaner.js";
-import { Page, POINTER_BYTES } from "./page.js";
-import { PageCheck } from "./page-check.js";
-import { TreeFlush } from "./page-flush.js";
-import { type FileUse, PageSpace } from "./page-space.js";
-import type { Pager } from "./pager.js";
-import { Tree } from "./tree.js";
+} from "../../../raft/ports/page-store.ts";
+import type { Reader } from "../../../wire/codec/reader.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { chooseVictims, relocate } from "./cleaner.ts";
+import { Page, POINTER_BYTES } from "./page.ts";
+import { PageCheck } from "./page-check.ts";
+import { TreeFlush } from "./page-flush.ts";
+import { type FileUse, PageSpace } from "./page-space.ts";
+import type { Pager } from "./pager.ts";
+import { Tree } from "./tree.ts";
 
 /** The trees of a store, in the order in which a checkpoint lists them. */
 export const TREE_NAMES = [

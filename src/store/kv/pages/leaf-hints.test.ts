@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { applyNext, bytes, put, text } from "../../test/commands.js";
-import { PagedMachine } from "../../test/paged-machine.js";
+import { applyNext, bytes, put, text } from "../../../../test/kv/commands.ts";
+import { PagedMachine } from "../../../../test/kv/paged-machine.ts";
 
 it("never serves an old value from a leaf whose branch was evicted during the search", () => {
   const paged = new PagedMachine({ pageBytes: 256, cacheBytes: 32_768 });

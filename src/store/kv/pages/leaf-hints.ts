@@ -1,5 +1,5 @@
-import type { Page } from "./page.js";
-import type { SearchKey } from "./search-key.js";
+import type { Page } from "./page.ts";
+import type { SearchKey } from "./search-key.ts";
 
 /**
  * Remembers in which cell a key was last found, so that reading it again needs no search. A hint

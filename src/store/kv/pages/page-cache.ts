@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 
 /** A page or value that can be read again from its file. */
 export abstract class Cached {

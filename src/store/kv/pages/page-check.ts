@@ -1,11 +1,12 @@
-import { countWork, type EngineError, isEngineError } from "@d-engine/core";
-import type { PageSource } from "@d-engine/core/internal";
-import { ADDRESS_BYTES, type Address, endToProbe, LargeValue, readAddress } from "./address.js";
-import { Cell } from "./cell.js";
-import { pageDamage } from "./damage-list.js";
-import { Page, POINTER_BYTES } from "./page.js";
-import { NO_OFFSETS } from "./page-cache.js";
-import { SearchKey } from "./search-key.js";
+import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import { countWork } from "../../../base/work.ts";
+import type { PageSource } from "../../../raft/ports/page-store.ts";
+import { ADDRESS_BYTES, type Address, endToProbe, LargeValue, readAddress } from "./address.ts";
+import { Cell } from "./cell.ts";
+import { pageDamage } from "./damage-list.ts";
+import { Page, POINTER_BYTES } from "./page.ts";
+import { NO_OFFSETS } from "./page-cache.ts";
+import { SearchKey } from "./search-key.ts";
 
 /** A page or large value that cannot be read, and the cells that are lost with it. */
 export interface PageDamage {

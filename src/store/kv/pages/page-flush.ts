@@ -1,9 +1,10 @@
-import { countWork, invariant } from "@d-engine/core";
-import type { PageFlush } from "@d-engine/core/internal";
-import { ADDRESS_BYTES, type Address, type LargeValue, putAddress } from "./address.js";
-import { copyBytes, getUint32 } from "./bytes.js";
-import type { Page } from "./page.js";
-import { FileBytes, type PageSpace } from "./page-space.js";
+import { invariant } from "../../../base/invariant.ts";
+import { countWork } from "../../../base/work.ts";
+import type { PageFlush } from "../../../raft/ports/page-store.ts";
+import { ADDRESS_BYTES, type Address, type LargeValue, putAddress } from "./address.ts";
+import { copyBytes, getUint32 } from "./bytes.ts";
+import type { Page } from "./page.ts";
+import { FileBytes, type PageSpace } from "./page-space.ts";
 
 /** A frozen root, and whether its leaves are rarely read after they are written. */
 export interface FlushedTree {

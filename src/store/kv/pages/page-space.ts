@@ -1,9 +1,9 @@
-import { invariant } from "@d-engine/core";
-import { LargeValue } from "./address.js";
-import { FilePin } from "./file-pins.js";
-import { Page } from "./page.js";
-import { NO_OFFSETS } from "./page-cache.js";
-import { Pager } from "./pager.js";
+import { invariant } from "../../../base/invariant.ts";
+import { LargeValue } from "./address.ts";
+import { FilePin } from "./file-pins.ts";
+import { Page } from "./page.ts";
+import { NO_OFFSETS } from "./page-cache.ts";
+import { Pager } from "./pager.ts";
 
 /** The size of a page file, and how many of its bytes the stored state refers to. */
 export interface FileUse {

@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 import {
   ADDRESS_BYTES,
   type Address,
@@ -6,7 +6,7 @@ import {
   lengthAt,
   putAddress,
   readAddress,
-} from "./address.js";
+} from "./address.ts";
 import {
   copyBytes,
   getUint32,
@@ -15,11 +15,11 @@ import {
   putUint32,
   putUint40,
   putVarint,
-} from "./bytes.js";
-import { Cell, cellBytes } from "./cell.js";
-import type { LeafHints } from "./leaf-hints.js";
-import { Cached, type Frame, type Frames, NO_OFFSETS } from "./page-cache.js";
-import type { SearchKey } from "./search-key.js";
+} from "./bytes.ts";
+import { Cell, cellBytes } from "./cell.ts";
+import type { LeafHints } from "./leaf-hints.ts";
+import { Cached, type Frame, type Frames, NO_OFFSETS } from "./page-cache.ts";
+import type { SearchKey } from "./search-key.ts";
 
 /**
  * A node of a counted B+ tree. It has the same bytes in memory and on disk: its level, which is 0

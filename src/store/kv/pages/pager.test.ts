@@ -1,10 +1,11 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it, vi } from "vitest";
-import { applyNext, bytes, cas, del, put } from "../../test/commands.js";
-import { PagedMachine } from "../../test/paged-machine.js";
-import { FINDINGS_MAX } from "./damage-list.js";
-import { PageCheck, type PageDamage } from "./page-check.js";
+import { applyNext, bytes, cas, del, put } from "../../../../test/kv/commands.ts";
+import { PagedMachine } from "../../../../test/kv/paged-machine.ts";
+import { EngineError } from "../../../base/errors.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { FINDINGS_MAX } from "./damage-list.ts";
+import { PageCheck, type PageDamage } from "./page-check.ts";
 
 const name = (at: number): string => `key/${String(at).padStart(6, "0")}`;
 

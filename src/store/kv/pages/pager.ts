@@ -1,11 +1,13 @@
-import { countWork, EngineError, invariant, isEngineError } from "@d-engine/core";
-import { PageFailure, type PageSource } from "@d-engine/core/internal";
-import { type Address, endToProbe, type LargeValue } from "./address.js";
-import { DamageList, pageDamage } from "./damage-list.js";
-import { FilePins } from "./file-pins.js";
-import type { Page } from "./page.js";
-import { Cached, Frames, PageCache } from "./page-cache.js";
-import { ValueBlocks } from "./value-blocks.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { invariant } from "../../../base/invariant.ts";
+import { countWork } from "../../../base/work.ts";
+import { PageFailure, type PageSource } from "../../../raft/ports/page-store.ts";
+import { type Address, endToProbe, type LargeValue } from "./address.ts";
+import { DamageList, pageDamage } from "./damage-list.ts";
+import { FilePins } from "./file-pins.ts";
+import type { Page } from "./page.ts";
+import { Cached, Frames, PageCache } from "./page-cache.ts";
+import { ValueBlocks } from "./value-blocks.ts";
 
 /** The sizes of a store's pages, in bytes. They may differ between members and between runs. */
 export interface PageSizes {

@@ -1,4 +1,4 @@
-import { copyUnits } from "@d-engine/codec/internal";
+import { copyUnits } from "../../../wire/codec/key-string.ts";
 
 /**
  * A key that is being searched for, and what the search has learned. Its units are copied to an

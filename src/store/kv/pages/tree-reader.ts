@@ -1,11 +1,11 @@
-import type { KeyRange } from "../prefix-range.js";
-import { Cell } from "./cell.js";
-import { Cursor, sizeBefore } from "./cursor.js";
-import type { FilePin } from "./file-pins.js";
-import type { LeafHints } from "./leaf-hints.js";
-import type { Page } from "./page.js";
-import type { Pager } from "./pager.js";
-import { SearchKey } from "./search-key.js";
+import type { KeyRange } from "../prefix-range.ts";
+import { Cell } from "./cell.ts";
+import { Cursor, sizeBefore } from "./cursor.ts";
+import type { FilePin } from "./file-pins.ts";
+import type { LeafHints } from "./leaf-hints.ts";
+import type { Page } from "./page.ts";
+import type { Pager } from "./pager.ts";
+import { SearchKey } from "./search-key.ts";
 
 /** Reads a tree: the live one, or a frozen one. Keys have one character per byte. */
 export class TreeReader {

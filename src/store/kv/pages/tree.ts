@@ -1,14 +1,14 @@
-import { stringToKey } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { NO_BYTES, putVarint } from "./bytes.js";
-import { Cell, cellBytes } from "./cell.js";
-import { Cursor } from "./cursor.js";
-import { isReadable } from "./damage-list.js";
-import { LeafHints } from "./leaf-hints.js";
-import { type Page, POINTER_BYTES } from "./page.js";
-import type { PageSpace } from "./page-space.js";
-import { SearchKey } from "./search-key.js";
-import { TreeReader } from "./tree-reader.js";
+import { invariant } from "../../../base/invariant.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { NO_BYTES, putVarint } from "./bytes.ts";
+import { Cell, cellBytes } from "./cell.ts";
+import { Cursor } from "./cursor.ts";
+import { isReadable } from "./damage-list.ts";
+import { LeafHints } from "./leaf-hints.ts";
+import { type Page, POINTER_BYTES } from "./page.ts";
+import type { PageSpace } from "./page-space.ts";
+import { SearchKey } from "./search-key.ts";
+import { TreeReader } from "./tree-reader.ts";
 
 /**
  * A counted B+ tree that is copied on write. A write has three steps: a seek, `reserve`, after

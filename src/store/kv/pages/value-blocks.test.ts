@@ -1,10 +1,13 @@
-import { encodeKvWrite, Slab, type TxnOperation } from "@d-engine/codec";
-import { newLentMemory } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, del, put, text } from "../../test/commands.js";
-import { PagedMachine } from "../../test/paged-machine.js";
-import { KvStateMachine, recordValue } from "../index.js";
-import { ValueBlocks } from "./value-blocks.js";
+import { applyNext, bytes, del, put, text } from "../../../../test/kv/commands.ts";
+import { PagedMachine } from "../../../../test/kv/paged-machine.ts";
+import type { TxnOperation } from "../../../wire/codec/kv-command.ts";
+import { newLentMemory } from "../../../wire/codec/lent-commands.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import { recordValue } from "../records/record.ts";
+import { ValueBlocks } from "./value-blocks.ts";
 
 const filled = (count: number) => new Uint8Array(count).fill(1);
 const addBlocks = (blocks: ValueBlocks, count: number) =>

@@ -1,4 +1,4 @@
-import { LargeValue, type ValueBlock } from "./address.js";
+import { LargeValue, type ValueBlock } from "./address.ts";
 
 /**
  * Holds large values until their checkpoint, in blocks that it reuses (rule: reused-memory). A buffer

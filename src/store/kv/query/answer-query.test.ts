@@ -1,15 +1,11 @@
-import {
-  type KvQueryResult,
-  keyToString,
-  type SelectiveRangeQuery,
-  stringToKey,
-} from "@d-engine/codec";
-import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyDeleteRange } from "../handlers/delete-range.js";
-import { BLOCK_EVENTS } from "../history/presence-changes.js";
-import { KvStore } from "../kv-store.js";
-import { answerQuery } from "./answer-query.js";
+import { workDone, workSince } from "../../../base/work.ts";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
+import type { KvQueryResult, SelectiveRangeQuery } from "../../../wire/codec/kv-command.ts";
+import { applyDeleteRange } from "../handlers/delete-range.ts";
+import { BLOCK_EVENTS } from "../history/presence-changes.ts";
+import { KvStore } from "../kv-store.ts";
+import { answerQuery } from "./answer-query.ts";
 
 const value = new Uint8Array(1);
 const keyOf = (at: number) => `p/${String(at).padStart(6, "0")}`;

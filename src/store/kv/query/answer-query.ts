@@ -1,3 +1,6 @@
+import { EngineError } from "../../../base/errors.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
 import type {
   KvQuery,
   KvQueryResult,
@@ -6,20 +9,18 @@ import type {
   RangeResult,
   SelectedRangeResult,
   SelectiveRangeQuery,
-} from "@d-engine/codec";
-import { keyToString, stringToKey } from "@d-engine/codec";
-import { assertNever, EngineError } from "@d-engine/core";
-import type { History } from "../history/history.js";
-import { PastRecords } from "../history/past-records.js";
-import { revisionRefusal } from "../history/revision-refusals.js";
-import type { KvStore } from "../kv-store.js";
-import type { LeaseTable } from "../leases/lease-table.js";
-import { lowestByte, spanRange } from "../prefix-range.js";
-import type { RecordReader } from "../records/record-reader.js";
-import type { ReadSource } from "../store-state.js";
-import type { WriteRefusal } from "../write-outcome.js";
-import { readRange } from "./read-range.js";
-import { selectRange } from "./select-range.js";
+} from "../../../wire/codec/kv-command.ts";
+import type { History } from "../history/history.ts";
+import { PastRecords } from "../history/past-records.ts";
+import { revisionRefusal } from "../history/revision-refusals.ts";
+import type { KvStore } from "../kv-store.ts";
+import type { LeaseTable } from "../leases/lease-table.ts";
+import { lowestByte, spanRange } from "../prefix-range.ts";
+import type { RecordReader } from "../records/record-reader.ts";
+import type { ReadSource } from "../store-state.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
+import { readRange } from "./read-range.ts";
+import { selectRange } from "./select-range.ts";
 
 /**
  * Runs a query. `nowMs` is the cluster time, used for remaining lease times.

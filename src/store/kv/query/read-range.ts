@@ -1,15 +1,10 @@
-import {
-  type KvPair,
-  keyToString,
-  type RangeQuery,
-  type RangeResult,
-  stringToKey,
-} from "@d-engine/codec";
-import { visibleLease } from "../leases/lease.js";
-import { spanRange } from "../prefix-range.js";
-import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
-import { LazyRecord } from "../records/record-parts.js";
-import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
+import type { KvPair, RangeQuery, RangeResult } from "../../../wire/codec/kv-command.ts";
+import { visibleLease } from "../leases/lease.ts";
+import { spanRange } from "../prefix-range.ts";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.ts";
+import { LazyRecord } from "../records/record-parts.ts";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.ts";
 
 /**
  * Reads a range from the records of one revision, visiting only the keys it returns. `count` covers

@@ -1,10 +1,15 @@
-import type { KvQueryResult, SelectiveRangeQuery, SortTarget } from "@d-engine/codec";
-import { encodePut, Slab } from "@d-engine/codec";
 import { describe, expect, it, vi } from "vitest";
-import { applyNext, bytes, put, text } from "../../test/commands.js";
-import { drawFrom, PagedMachine } from "../../test/paged-machine.js";
-import type { InParts } from "../parts.js";
-import { compareHolds } from "../txn/compares.js";
+import { applyNext, bytes, put, text } from "../../../../test/kv/commands.ts";
+import { drawFrom, PagedMachine } from "../../../../test/kv/paged-machine.ts";
+import type {
+  KvQueryResult,
+  SelectiveRangeQuery,
+  SortTarget,
+} from "../../../wire/codec/kv-command.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import type { InParts } from "../parts.ts";
+import { compareHolds } from "../txn/compares.ts";
 
 const everything = { key: bytes("a"), rangeEnd: bytes("z") };
 

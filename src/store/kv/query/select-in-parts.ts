@@ -1,12 +1,16 @@
-import type { RangeSelection, SelectedRangeResult, SelectiveRangeQuery } from "@d-engine/codec";
-import { countWork } from "@d-engine/core";
-import { compareBytes } from "../compare-bytes.js";
-import { NO_BYTES } from "../pages/bytes.js";
-import { type InParts, PART_BYTES } from "../parts.js";
-import { compareKeys, lowestByte, spanRange } from "../prefix-range.js";
-import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
-import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
-import { entryAllowance, type ListedPair, pairFor } from "./read-range.js";
+import { countWork } from "../../../base/work.ts";
+import type {
+  RangeSelection,
+  SelectedRangeResult,
+  SelectiveRangeQuery,
+} from "../../../wire/codec/kv-command.ts";
+import { compareBytes } from "../compare-bytes.ts";
+import { NO_BYTES } from "../pages/bytes.ts";
+import { type InParts, PART_BYTES } from "../parts.ts";
+import { compareKeys, lowestByte, spanRange } from "../prefix-range.ts";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.ts";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.ts";
+import { entryAllowance, type ListedPair, pairFor } from "./read-range.ts";
 
 /** Keys to read per step, a few milliseconds of work. */
 export const QUERY_PART_KEYS = 1_000;

@@ -4,14 +4,14 @@ import type {
   SelectedRangeResult,
   SelectiveRangeQuery,
   SortTarget,
-} from "@d-engine/codec";
-import type { History } from "../history/history.js";
-import { runToCompletion } from "../parts.js";
-import { compareKeys, type KeyRange, spanRange } from "../prefix-range.js";
-import type { KvRecord } from "../records/record.js";
-import type { RecordReader } from "../records/record-reader.js";
-import { entryBytes, pairFor, readRange } from "./read-range.js";
-import { isSelected, selectInParts } from "./select-in-parts.js";
+} from "../../../wire/codec/kv-command.ts";
+import type { History } from "../history/history.ts";
+import { runToCompletion } from "../parts.ts";
+import { compareKeys, type KeyRange, spanRange } from "../prefix-range.ts";
+import type { KvRecord } from "../records/record.ts";
+import type { RecordReader } from "../records/record-reader.ts";
+import { entryBytes, pairFor, readRange } from "./read-range.ts";
+import { isSelected, selectInParts } from "./select-in-parts.ts";
 
 /** The records to read and their revision. */
 export interface SelectionSource {

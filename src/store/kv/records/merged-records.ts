@@ -1,5 +1,5 @@
-import type { KvRecord } from "./record.js";
-import type { RecordVisitor } from "./record-reader.js";
+import type { KvRecord } from "./record.ts";
+import type { RecordVisitor } from "./record-reader.ts";
 
 /** Another state, such as a past revision, expressed as a diff from the current state. */
 export interface MergedRecords {

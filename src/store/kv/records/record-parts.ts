@@ -1,13 +1,13 @@
-import { varintSize } from "@d-engine/codec";
-import { lenderOf } from "@d-engine/codec/internal";
-import { invariant } from "@d-engine/core";
-import type { LargeValue } from "../pages/address.js";
-import { copyBytes, NO_BYTES, putVarint } from "../pages/bytes.js";
-import type { Cell } from "../pages/cell.js";
-import type { Page } from "../pages/page.js";
-import type { PageSpace } from "../pages/page-space.js";
-import type { Pager } from "../pages/pager.js";
-import type { KvRecord } from "./record.js";
+import { invariant } from "../../../base/invariant.ts";
+import { lenderOf } from "../../../wire/codec/lent-commands.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import type { LargeValue } from "../pages/address.ts";
+import { copyBytes, NO_BYTES, putVarint } from "../pages/bytes.ts";
+import type { Cell } from "../pages/cell.ts";
+import type { Page } from "../pages/page.ts";
+import type { PageSpace } from "../pages/page-space.ts";
+import type { Pager } from "../pages/pager.ts";
+import type { KvRecord } from "./record.ts";
 
 /** The numbers of a record, without its value. */
 export type RecordNumbers = Omit<KvRecord, "memory" | "from" | "to">;

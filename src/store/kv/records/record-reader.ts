@@ -1,5 +1,5 @@
-import type { KeyRange } from "../prefix-range.js";
-import type { KvRecord } from "./record.js";
+import type { KeyRange } from "../prefix-range.ts";
+import type { KvRecord } from "./record.ts";
 
 /** Called with each record in key order. Return `false` to stop. */
 export type RecordVisitor = (key: string, record: KvRecord) => boolean;

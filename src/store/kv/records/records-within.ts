@@ -1,8 +1,8 @@
-import type { KvEvent } from "../history/kv-event.js";
-import { compareKeys, type KeyRange } from "../prefix-range.js";
-import { ascending, descending, type Gone, visitMerged } from "./merged-records.js";
-import type { KvRecord } from "./record.js";
-import type { RecordReader, RecordVisitor } from "./record-reader.js";
+import type { KvEvent } from "../history/kv-event.ts";
+import { compareKeys, type KeyRange } from "../prefix-range.ts";
+import { ascending, descending, type Gone, visitMerged } from "./merged-records.ts";
+import type { KvRecord } from "./record.ts";
+import type { RecordReader, RecordVisitor } from "./record-reader.ts";
 
 /**
  * The records as one operation of the latest command saw them: the current records with the

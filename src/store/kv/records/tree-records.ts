@@ -1,11 +1,11 @@
-import { countWork } from "@d-engine/core";
-import type { Cursor } from "../pages/cursor.js";
-import type { Tree } from "../pages/tree.js";
-import type { TreeReader } from "../pages/tree-reader.js";
-import { isSingleKey, type KeyRange } from "../prefix-range.js";
-import type { KvRecord } from "./record.js";
-import { RecordParts } from "./record-parts.js";
-import type { IndexedRecords, RecordVisitor } from "./record-reader.js";
+import { countWork } from "../../../base/work.ts";
+import type { Cursor } from "../pages/cursor.ts";
+import type { Tree } from "../pages/tree.ts";
+import type { TreeReader } from "../pages/tree-reader.ts";
+import { isSingleKey, type KeyRange } from "../prefix-range.ts";
+import type { KvRecord } from "./record.ts";
+import { RecordParts } from "./record-parts.ts";
+import type { IndexedRecords, RecordVisitor } from "./record-reader.ts";
 
 /** Reads a tree whose cells map each key to its record. */
 export class TreeRecords implements IndexedRecords {

@@ -1,4 +1,4 @@
-import type { KvRecord } from "./record.js";
+import type { KvRecord } from "./record.ts";
 
 export type ValueLocation = Pick<KvRecord, "memory" | "from" | "to">;
 

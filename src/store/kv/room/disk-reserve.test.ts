@@ -1,10 +1,12 @@
-import { appendStamp, encodeKvWrite, type KvCommand, Slab } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, cas, del, put } from "../../test/commands.js";
-import { KvStateMachine, MemoryQuota } from "../index.js";
-import { DiskReserve } from "./disk-reserve.js";
-import { NO_QUOTA } from "./memory-quota.js";
+import { applyNext, bytes, cas, del, put } from "../../../../test/kv/commands.ts";
+import { isEngineError } from "../../../base/errors.ts";
+import type { KvCommand } from "../../../wire/codec/kv-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import { DiskReserve } from "./disk-reserve.ts";
+import { MemoryQuota, NO_QUOTA } from "./memory-quota.ts";
 
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;

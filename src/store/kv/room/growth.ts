@@ -1,5 +1,6 @@
-import { keyToString, type PutCommand } from "@d-engine/codec";
-import type { KvStore } from "../kv-store.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import type { KvStore } from "../kv-store.ts";
 
 /** `putGrows` for a decoded put. */
 export function putMayGrow(put: PutCommand, store: KvStore): boolean {

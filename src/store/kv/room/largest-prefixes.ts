@@ -4,11 +4,11 @@ import {
   lowestByte,
   prefixRange,
   RECIPES_ROOT,
-} from "../prefix-range.js";
-import { valueBytes } from "../records/record.js";
-import type { RecordReader, RecordVisitor } from "../records/record-reader.js";
-import { shownKey } from "../shown-key.js";
-import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
+} from "../prefix-range.ts";
+import { valueBytes } from "../records/record.ts";
+import type { RecordReader, RecordVisitor } from "../records/record-reader.ts";
+import { shownKey } from "../shown-key.ts";
+import { KEY_OVERHEAD_BYTES } from "./store-memory.ts";
 
 /** Limits on the work, which stays within about 20 ms. */
 const groupsMax = 4_000;

@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
-import type { KvStore } from "../kv-store.js";
-import type { DiskReserve } from "./disk-reserve.js";
-import { describeLargestPrefixes } from "./largest-prefixes.js";
-import type { ReserveShare } from "./reserve.js";
-import { LEASE_BYTES, liveBytesOf, type MemorySize, memoryOf } from "./store-memory.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { KvStore } from "../kv-store.ts";
+import type { DiskReserve } from "./disk-reserve.ts";
+import { describeLargestPrefixes } from "./largest-prefixes.ts";
+import type { ReserveShare } from "./reserve.ts";
+import { LEASE_BYTES, liveBytesOf, type MemorySize, memoryOf } from "./store-memory.ts";
 
 /**
  * - `ample`: there is enough free space.

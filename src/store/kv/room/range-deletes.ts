@@ -1,9 +1,10 @@
-import type { TxnOperation, WriteCommand } from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { KvStore } from "../kv-store.js";
-import { spanRange } from "../prefix-range.js";
-import type { RecordVisitor } from "../records/record-reader.js";
-import type { DiskReserve } from "./disk-reserve.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { TxnOperation } from "../../../wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import type { KvStore } from "../kv-store.ts";
+import { spanRange } from "../prefix-range.ts";
+import type { RecordVisitor } from "../records/record-reader.ts";
+import type { DiskReserve } from "./disk-reserve.ts";
 
 const MIB = 2 ** 20;
 /** The part of the free space that one command's events may take. */

@@ -1,16 +1,12 @@
-import {
-  type KeySpan,
-  keyToString,
-  type PutCommand,
-  type TxnCommand,
-  type TxnOperation,
-  type WriteCommand,
-} from "@d-engine/codec";
-import { putOfAdd } from "../handlers/add.js";
-import type { KvStore } from "../kv-store.js";
-import { spanRange } from "../prefix-range.js";
-import { hasLease, putMayGrow } from "./growth.js";
-import { KEY_OVERHEAD_BYTES } from "./store-memory.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { KeySpan, TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import { putOfAdd } from "../handlers/add.ts";
+import type { KvStore } from "../kv-store.ts";
+import { spanRange } from "../prefix-range.ts";
+import { hasLease, putMayGrow } from "./growth.ts";
+import { KEY_OVERHEAD_BYTES } from "./store-memory.ts";
 
 /** A fraction of the general reserve. */
 type Share = 0 | 0.5 | 1;

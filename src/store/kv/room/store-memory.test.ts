@@ -1,17 +1,15 @@
 import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import {
-  appendStamp,
-  encodeKvWrite,
-  encodePut,
-  type KvCommand,
-  Slab,
-  withSession,
-} from "@d-engine/codec";
 import { afterAll, describe, expect, it } from "vitest";
-import { applyNext, bytes, del, put } from "../../test/commands.js";
-import { KvStateMachine, MemoryQuota, type MemorySize } from "../index.js";
+import { applyNext, bytes, del, put } from "../../../../test/kv/commands.ts";
+import type { KvCommand } from "../../../wire/codec/kv-command.ts";
+import { encodePut } from "../../../wire/codec/put-command.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite, withSession } from "../../../wire/codec/write-marks.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
+import { MemoryQuota } from "./memory-quota.ts";
+import type { MemorySize } from "./store-memory.ts";
 
 setFlagsFromString("--expose-gc");
 const collectGarbage: () => void = runInNewContext("gc");

@@ -1,5 +1,5 @@
-import type { AuthState } from "../auth/auth-state.js";
-import type { KvStore } from "../kv-store.js";
+import type { AuthState } from "../auth/auth-state.ts";
+import type { KvStore } from "../kv-store.ts";
 
 /**
  * Memory use on and off the JavaScript heap, since a process has a limit for each. Strings, maps

@@ -1,6 +1,6 @@
-import { TREE_NAMES, type TreeName } from "../pages/forest.js";
-import type { StoredRoot } from "./stored-root.js";
-import { ALL_KEYS, type DamagedSource, type Hole, StoredTree } from "./stored-tree.js";
+import { TREE_NAMES, type TreeName } from "../pages/forest.ts";
+import type { StoredRoot } from "./stored-root.ts";
+import { ALL_KEYS, type DamagedSource, type Hole, StoredTree } from "./stored-tree.ts";
 
 /** The first damaged page or value in a file, and how many there are. */
 export interface DamagedFile {

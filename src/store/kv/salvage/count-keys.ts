@@ -1,6 +1,6 @@
-import { OWN_LEASE_IDS_FROM } from "../leases/lease.js";
-import { numberKey } from "../pages/bytes.js";
-import type { Forest } from "../pages/forest.js";
+import { OWN_LEASE_IDS_FROM } from "../leases/lease.ts";
+import { numberKey } from "../pages/bytes.ts";
+import type { Forest } from "../pages/forest.ts";
 
 /** Counts the keys that a restore keeps, without reading them. */
 export function countKeys({ trees }: Forest, keepsLeases: boolean): number {

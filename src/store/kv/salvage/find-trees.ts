@@ -1,9 +1,9 @@
-import { getUint32, getUint40, NUMBER_KEY_BYTES, numberAt } from "../pages/bytes.js";
-import { Cell } from "../pages/cell.js";
-import { Page, POINTER_BYTES } from "../pages/page.js";
-import { lowestByte } from "../prefix-range.js";
-import type { TreeVersion } from "./patchwork.js";
-import { ALL_KEYS, cellsOf, type DamagedSource, StoredTree } from "./stored-tree.js";
+import { getUint32, getUint40, NUMBER_KEY_BYTES, numberAt } from "../pages/bytes.ts";
+import { Cell } from "../pages/cell.ts";
+import { Page, POINTER_BYTES } from "../pages/page.ts";
+import { lowestByte } from "../prefix-range.ts";
+import type { TreeVersion } from "./patchwork.ts";
+import { ALL_KEYS, cellsOf, type DamagedSource, StoredTree } from "./stored-tree.ts";
 
 /** The parts of an earlier state that cannot be derived from others. */
 export interface StoreVersion {

@@ -1,6 +1,6 @@
-import { type KeyRange, lowestByte } from "../prefix-range.js";
-import { RangeSet } from "./range-set.js";
-import type { Hole } from "./stored-tree.js";
+import { type KeyRange, lowestByte } from "../prefix-range.ts";
+import { RangeSet } from "./range-set.ts";
+import type { Hole } from "./stored-tree.ts";
 
 /** Keys that are lost with a page, or one key whose value or lease is lost. */
 export type LostKeys =

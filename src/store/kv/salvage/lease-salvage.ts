@@ -1,15 +1,15 @@
-import { OWN_LEASE_IDS_FROM } from "../leases/lease.js";
-import { LeaseRestoration } from "../leases/lease-restoration.js";
-import { findLease, LeaseKeys, leaseIn, putLease } from "../leases/lease-trees.js";
-import { NUMBER_KEY_BYTES, numberAt, numberKey } from "../pages/bytes.js";
-import type { Forest } from "../pages/forest.js";
-import type { Tree } from "../pages/tree.js";
-import { aboveEveryByte, lowestByte } from "../prefix-range.js";
-import type { CheckpointLosses } from "./checkpoint-losses.js";
-import type { Patch } from "./patchwork.js";
-import { RangeSet } from "./range-set.js";
-import type { StoredRoot } from "./stored-root.js";
-import { ALL_KEYS, type StoredTree } from "./stored-tree.js";
+import { OWN_LEASE_IDS_FROM } from "../leases/lease.ts";
+import { LeaseRestoration } from "../leases/lease-restoration.ts";
+import { findLease, LeaseKeys, leaseIn, putLease } from "../leases/lease-trees.ts";
+import { NUMBER_KEY_BYTES, numberAt, numberKey } from "../pages/bytes.ts";
+import type { Forest } from "../pages/forest.ts";
+import type { Tree } from "../pages/tree.ts";
+import { aboveEveryByte, lowestByte } from "../prefix-range.ts";
+import type { CheckpointLosses } from "./checkpoint-losses.ts";
+import type { Patch } from "./patchwork.ts";
+import { RangeSet } from "./range-set.ts";
+import type { StoredRoot } from "./stored-root.ts";
+import { ALL_KEYS, type StoredTree } from "./stored-tree.ts";
 
 /**
  * Rebuilds the leases of a damaged checkpoint, and their indexes. Only implicit leases are taken

@@ -1,5 +1,5 @@
-import { aboveEveryByte, compareKeys, type KeyRange } from "../prefix-range.js";
-import { type Hole, overlap, type StoredTree } from "./stored-tree.js";
+import { aboveEveryByte, compareKeys, type KeyRange } from "../prefix-range.ts";
+import { type Hole, overlap, type StoredTree } from "./stored-tree.ts";
 
 /** A range of an earlier version of a tree. */
 export interface TreeVersion extends KeyRange {

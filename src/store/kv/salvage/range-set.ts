@@ -1,5 +1,5 @@
-import { numberKey } from "../pages/bytes.js";
-import { aboveEveryByte, type KeyRange, lowerBound, lowestByte } from "../prefix-range.js";
+import { numberKey } from "../pages/bytes.ts";
+import { aboveEveryByte, type KeyRange, lowerBound, lowestByte } from "../prefix-range.ts";
 
 /** Key ranges, added in ascending order. Once full, it widens its last range to cover new ones. */
 export class RangeSet {

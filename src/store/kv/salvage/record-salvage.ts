@@ -1,12 +1,12 @@
-import { EventCell } from "../history/event-cell.js";
-import { getUint32, numberKey } from "../pages/bytes.js";
-import type { Cursor } from "../pages/cursor.js";
-import type { Tree } from "../pages/tree.js";
-import { aboveEveryByte, lowerBound, lowestByte } from "../prefix-range.js";
-import { RecordParts } from "../records/record-parts.js";
-import { appendRecord, putRecord, TreeRecords } from "../records/tree-records.js";
-import type { Patch } from "./patchwork.js";
-import { cellsOf, type StoredTree } from "./stored-tree.js";
+import { EventCell } from "../history/event-cell.ts";
+import { getUint32, numberKey } from "../pages/bytes.ts";
+import type { Cursor } from "../pages/cursor.ts";
+import type { Tree } from "../pages/tree.ts";
+import { aboveEveryByte, lowerBound, lowestByte } from "../prefix-range.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import { appendRecord, putRecord, TreeRecords } from "../records/tree-records.ts";
+import type { Patch } from "./patchwork.ts";
+import { cellsOf, type StoredTree } from "./stored-tree.ts";
 
 /** Joins patches into one tree of records, and brings the older ones up to date from the history. */
 export class RecordSalvage {

@@ -1,15 +1,17 @@
-import type { TxnOperation, WriteCommand } from "@d-engine/codec";
-import { assertNever, type LogIndex } from "@d-engine/core";
-import { decodeLogged } from "../check/decode-command.js";
-import { rangesOf } from "../commands.js";
-import type { KvStateMachine } from "../kv-state-machine.js";
-import { OWN_LEASE_IDS_FROM } from "../leases/lease.js";
-import { numberKey } from "../pages/bytes.js";
-import { spanRange } from "../prefix-range.js";
-import type { KeyLosses } from "./key-losses.js";
-import type { LeaseSalvage } from "./lease-salvage.js";
-import type { StoreSalvage } from "./store-salvage.js";
-import type { StoredRoot } from "./stored-root.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { assertNever } from "../../../base/invariant.ts";
+import type { TxnOperation } from "../../../wire/codec/kv-command.ts";
+import type { WriteCommand } from "../../../wire/codec/write-command.ts";
+import { decodeLogged } from "../check/decode-command.ts";
+import { rangesOf } from "../commands.ts";
+import type { KvStateMachine } from "../kv-state-machine.ts";
+import { OWN_LEASE_IDS_FROM } from "../leases/lease.ts";
+import { numberKey } from "../pages/bytes.ts";
+import { spanRange } from "../prefix-range.ts";
+import type { KeyLosses } from "./key-losses.ts";
+import type { LeaseSalvage } from "./lease-salvage.ts";
+import type { StoreSalvage } from "./store-salvage.ts";
+import type { StoredRoot } from "./stored-root.ts";
 
 /**
  * Decides whether a command has the same effect on a salvaged store as it had on the whole one.

@@ -1,17 +1,17 @@
 import { crc32 } from "node:zlib";
-import type { LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { KvStore } from "../kv-store.js";
-import { Forest } from "../pages/forest.js";
-import { Pager } from "../pages/pager.js";
-import { recordValue } from "../records/record.js";
-import { TreeRecords } from "../records/tree-records.js";
-import { CheckpointRoot } from "../snapshot/checkpoint-root.js";
-import { CheckpointLosses } from "./checkpoint-losses.js";
-import { findTrees } from "./find-trees.js";
-import { StoreSalvage } from "./store-salvage.js";
-import { StoredRoot } from "./stored-root.js";
-import { ALL_KEYS, type DamagedSource } from "./stored-tree.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { KvStore } from "../kv-store.ts";
+import { Forest } from "../pages/forest.ts";
+import { Pager } from "../pages/pager.ts";
+import { recordValue } from "../records/record.ts";
+import { TreeRecords } from "../records/tree-records.ts";
+import { CheckpointRoot } from "../snapshot/checkpoint-root.ts";
+import { CheckpointLosses } from "./checkpoint-losses.ts";
+import { findTrees } from "./find-trees.ts";
+import { StoreSalvage } from "./store-salvage.ts";
+import { StoredRoot } from "./stored-root.ts";
+import { ALL_KEYS, type DamagedSource } from "./stored-tree.ts";
 
 /** A store of small pages, whose first file has the keys from `k1000` on. */
 class Bed implements DamagedSource {

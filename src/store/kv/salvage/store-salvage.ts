@@ -1,21 +1,22 @@
-import type { LogIndex, StateSnapshot } from "@d-engine/core";
-import { AuthState } from "../auth/auth-state.js";
-import { History } from "../history/history.js";
-import { KvStore } from "../kv-store.js";
-import { visibleLease } from "../leases/lease.js";
-import { Forest, type TreeName } from "../pages/forest.js";
-import { Pager } from "../pages/pager.js";
-import { RecordParts } from "../records/record-parts.js";
-import { CheckpointRoot } from "../snapshot/checkpoint-root.js";
-import { withoutHistory } from "../snapshot/store-codec.js";
-import type { CheckpointLosses } from "./checkpoint-losses.js";
-import type { StoreVersion } from "./find-trees.js";
-import { KeyLosses } from "./key-losses.js";
-import { LeaseSalvage } from "./lease-salvage.js";
-import { type Patch, Patchwork } from "./patchwork.js";
-import { RecordSalvage } from "./record-salvage.js";
-import type { StoredRoot } from "./stored-root.js";
-import { type DamagedSource, StoredTree } from "./stored-tree.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { StateSnapshot } from "../../../raft/ports/state-machine.ts";
+import { AuthState } from "../auth/auth-state.ts";
+import { History } from "../history/history.ts";
+import { KvStore } from "../kv-store.ts";
+import { visibleLease } from "../leases/lease.ts";
+import { Forest, type TreeName } from "../pages/forest.ts";
+import { Pager } from "../pages/pager.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import { CheckpointRoot } from "../snapshot/checkpoint-root.ts";
+import { withoutHistory } from "../snapshot/store-codec.ts";
+import type { CheckpointLosses } from "./checkpoint-losses.ts";
+import type { StoreVersion } from "./find-trees.ts";
+import { KeyLosses } from "./key-losses.ts";
+import { LeaseSalvage } from "./lease-salvage.ts";
+import { type Patch, Patchwork } from "./patchwork.ts";
+import { RecordSalvage } from "./record-salvage.ts";
+import type { StoredRoot } from "./stored-root.ts";
+import { type DamagedSource, StoredTree } from "./stored-tree.ts";
 
 /** The keys that a patch has, including those listed as lost with their lease. */
 interface Tally {

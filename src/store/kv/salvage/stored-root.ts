@@ -1,13 +1,14 @@
-import { CodecError, Reader } from "@d-engine/codec";
-import type { SnapshotRecord } from "@d-engine/core";
-import { AUTH_NAMESPACE } from "../auth/auth-snapshot.js";
-import { AuthSnapshotReader } from "../auth/auth-snapshot-reader.js";
-import type { AuthState } from "../auth/auth-state.js";
-import type { Lease } from "../leases/lease.js";
-import { type LeasePart, LeaseSnapshotReader } from "../leases/lease-snapshot-reader.js";
-import { Forest, type TreeName } from "../pages/forest.js";
-import type { Page } from "../pages/page.js";
-import { corrupt } from "../snapshot/store-reader.js";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { AUTH_NAMESPACE } from "../auth/auth-snapshot.ts";
+import { AuthSnapshotReader } from "../auth/auth-snapshot-reader.ts";
+import type { AuthState } from "../auth/auth-state.ts";
+import type { Lease } from "../leases/lease.ts";
+import { type LeasePart, LeaseSnapshotReader } from "../leases/lease-snapshot-reader.ts";
+import { Forest, type TreeName } from "../pages/forest.ts";
+import type { Page } from "../pages/page.ts";
+import { corrupt } from "../snapshot/store-reader.ts";
 
 /** The content of a `CheckpointRoot`. Unlike a restoration, decoding it reads no page. */
 export class StoredRoot {

@@ -1,9 +1,9 @@
-import type { PageSource } from "@d-engine/core/internal";
-import type { Address } from "../pages/address.js";
-import { Cell } from "../pages/cell.js";
-import { Page, POINTER_BYTES } from "../pages/page.js";
-import { NO_OFFSETS } from "../pages/page-cache.js";
-import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.js";
+import type { PageSource } from "../../../raft/ports/page-store.ts";
+import type { Address } from "../pages/address.ts";
+import { Cell } from "../pages/cell.ts";
+import { Page, POINTER_BYTES } from "../pages/page.ts";
+import { NO_OFFSETS } from "../pages/page-cache.ts";
+import { aboveEveryByte, type KeyRange, lowestByte } from "../prefix-range.ts";
 
 export const ALL_KEYS: KeyRange = { from: "", to: aboveEveryByte };
 

@@ -1,5 +1,5 @@
-import { InvariantViolation } from "@d-engine/core";
-import { outcomeBytes, type StoredOutcome } from "./stored-outcome.js";
+import { InvariantViolation } from "../../../base/invariant.ts";
+import { outcomeBytes, type StoredOutcome } from "./stored-outcome.ts";
 
 /** A session's state apart from its outcomes. */
 export interface Session {

@@ -1,10 +1,12 @@
-import { decodeWriteCommand, encodeKvWrite, Slab, withSession } from "@d-engine/codec";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { applyNext, bytes, machineWith, put } from "../../test/commands.js";
-import type { KvStateMachine } from "../kv-state-machine.js";
-import { PlainPut } from "../plain-put.js";
-import { readMarkedPut } from "./marked-put.js";
+import { applyNext, bytes, machineWith, put } from "../../../../test/kv/commands.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { decodeWriteCommand } from "../../../wire/codec/write-command-decoder.ts";
+import { encodeKvWrite, withSession } from "../../../wire/codec/write-marks.ts";
+import type { KvStateMachine } from "../kv-state-machine.ts";
+import { PlainPut } from "../plain-put.ts";
+import { readMarkedPut } from "./marked-put.ts";
 
 const slab = new Slab();
 

@@ -1,5 +1,5 @@
-import type { SessionMark } from "@d-engine/codec";
-import type { PlainPut } from "../plain-put.js";
+import type { SessionMark } from "../../../wire/codec/kv-command.ts";
+import type { PlainPut } from "../plain-put.ts";
 
 /**
  * Fast path that recognizes a put with a session mark and no options, as every guest sends it. If

@@ -1,17 +1,12 @@
-import {
-  bytesToUtf8,
-  decodeCommandResult,
-  keyToString,
-  newerVersion,
-  type Reader,
-  refuseUnknownField,
-  stringToKey,
-  utf8ToBytes,
-  varintSize,
-  Writer,
-} from "@d-engine/codec";
-import { ENGINE_ERRORS, type EngineErrorCode } from "@d-engine/core";
-import type { StoredOutcome } from "./stored-outcome.js";
+import { ENGINE_ERRORS, type EngineErrorCode } from "../../../base/errors.ts";
+import { keyToString, stringToKey } from "../../../wire/codec/key-string.ts";
+import { decodeCommandResult } from "../../../wire/codec/kv-result-decoder.ts";
+import type { Reader } from "../../../wire/codec/reader.ts";
+import { newerVersion, refuseUnknownField } from "../../../wire/codec/unknown-field.ts";
+import { bytesToUtf8, utf8ToBytes } from "../../../wire/codec/utf8.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import type { StoredOutcome } from "./stored-outcome.ts";
 
 /** Encodes session records in snapshots as `d_engine.kv.v1` messages. */
 

@@ -1,9 +1,9 @@
-import type { SessionMark } from "@d-engine/codec";
 import { describe, expect, it } from "vitest";
-import type { WriteOutcome } from "../write-outcome.js";
-import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.js";
-import { SessionTable } from "./session-table.js";
-import { storeOutcome } from "./stored-outcome.js";
+import type { SessionMark } from "../../../wire/codec/kv-command.ts";
+import type { WriteOutcome } from "../write-outcome.ts";
+import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.ts";
+import { SessionTable } from "./session-table.ts";
+import { storeOutcome } from "./stored-outcome.ts";
 
 const mark = (sequence: number, acknowledged = 0, id = 1): SessionMark => ({
   id,

@@ -1,10 +1,10 @@
-import type { SessionMark } from "@d-engine/codec";
-import { invariant } from "@d-engine/core";
-import { BTree } from "../btree.js";
-import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
-import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.js";
-import { HeldSession, type Session } from "./held-session.js";
-import { recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.js";
+import { invariant } from "../../../base/invariant.ts";
+import type { SessionMark } from "../../../wire/codec/kv-command.ts";
+import { BTree } from "../btree.ts";
+import type { WriteOutcome, WriteRefusal } from "../write-outcome.ts";
+import { SESSION_BYTES_MAX, SESSION_OUTCOMES_MAX, SESSIONS_BYTES_MAX } from "./bounds.ts";
+import { HeldSession, type Session } from "./held-session.ts";
+import { recallOutcome, type StoredOutcome, storeOutcome } from "./stored-outcome.ts";
 
 /** How to handle a command that was sent within an exactly-once session. */
 export type Admission =

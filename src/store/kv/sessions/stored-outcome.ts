@@ -1,7 +1,8 @@
-import { decodeCommandResult } from "@d-engine/codec";
-import { exchangeResultIn, keepCommandResult } from "@d-engine/codec/internal";
-import { withoutValues } from "../exchange/apply-exchange.js";
-import type { WriteOutcome, WriteRefusal } from "../write-outcome.js";
+import { exchangeResultIn } from "../../../wire/codec/exchange.ts";
+import { decodeCommandResult } from "../../../wire/codec/kv-result-decoder.ts";
+import { keepCommandResult } from "../../../wire/codec/kv-result-encoder.ts";
+import { withoutValues } from "../exchange/apply-exchange.ts";
+import type { WriteOutcome, WriteRefusal } from "../write-outcome.ts";
 
 /** An outcome stored for retries. `detail` stays encoded, so that its memory use is known. */
 export interface StoredOutcome {

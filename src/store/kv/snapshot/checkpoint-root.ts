@@ -1,22 +1,24 @@
-import { CodecError, Reader, Writer } from "@d-engine/codec";
-import {
-  invariant,
-  type LogIndex,
-  type SnapshotRecord,
-  type StateRestoration,
-  type StateSnapshot,
-} from "@d-engine/core";
-import { AUTH_NAMESPACE, authSnapshotRecords } from "../auth/auth-snapshot.js";
-import { AuthSnapshotReader } from "../auth/auth-snapshot-reader.js";
-import { History } from "../history/history.js";
-import { KvStore } from "../kv-store.js";
-import { LeaseRestoration } from "../leases/lease-restoration.js";
-import { leaseSnapshotRecords } from "../leases/lease-snapshot.js";
-import { LeaseSnapshotReader } from "../leases/lease-snapshot-reader.js";
-import { Forest } from "../pages/forest.js";
-import type { Pager } from "../pages/pager.js";
-import { KV_NAMESPACE } from "./namespaces.js";
-import { corrupt } from "./store-reader.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type {
+  SnapshotRecord,
+  StateRestoration,
+  StateSnapshot,
+} from "../../../raft/ports/state-machine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { AUTH_NAMESPACE, authSnapshotRecords } from "../auth/auth-snapshot.ts";
+import { AuthSnapshotReader } from "../auth/auth-snapshot-reader.ts";
+import { History } from "../history/history.ts";
+import { KvStore } from "../kv-store.ts";
+import { LeaseRestoration } from "../leases/lease-restoration.ts";
+import { leaseSnapshotRecords } from "../leases/lease-snapshot.ts";
+import { LeaseSnapshotReader } from "../leases/lease-snapshot-reader.ts";
+import { Forest } from "../pages/forest.ts";
+import type { Pager } from "../pages/pager.ts";
+import { KV_NAMESPACE } from "./namespaces.ts";
+import { corrupt } from "./store-reader.ts";
 
 /**
  * The first record of a root. It holds the trees (`Forest.encode`), and then the store's counters

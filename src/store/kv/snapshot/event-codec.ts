@@ -1,11 +1,15 @@
-import { keyToString, Reader, refuseUnknownField, varintSize, type Writer } from "@d-engine/codec";
-import type { KvRecord } from "../records/record.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { refuseUnknownField } from "../../../wire/codec/unknown-field.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import type { Writer } from "../../../wire/codec/writer.ts";
+import type { KvRecord } from "../records/record.ts";
 import {
   readStoredRecord,
   type StoredRecord,
   storedRecordSize,
   writeStoredRecord,
-} from "./store-codec.js";
+} from "./store-codec.ts";
 
 /** A `StoreEvent` to be encoded. */
 export interface EventToStore {

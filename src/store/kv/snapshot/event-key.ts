@@ -1,4 +1,4 @@
-import { KV_NAMESPACE } from "./namespaces.js";
+import { KV_NAMESPACE } from "./namespaces.ts";
 
 /** Size of an event's key in a snapshot. */
 export const eventKeyBytes = 13;

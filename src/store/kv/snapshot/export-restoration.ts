@@ -1,18 +1,19 @@
-import type { LogIndex, SnapshotRecord } from "@d-engine/core";
-import type { ChangedPages, PageSource } from "@d-engine/core/internal";
-import type { AuthState } from "../auth/auth-state.js";
-import { History } from "../history/history.js";
-import { KvStore } from "../kv-store.js";
-import { KvView } from "../kv-view.js";
-import type { LeasePart } from "../leases/lease-snapshot-reader.js";
-import { LeaseTable } from "../leases/lease-table.js";
-import { putLease } from "../leases/lease-trees.js";
-import { Forest } from "../pages/forest.js";
-import { Pager } from "../pages/pager.js";
-import { RecordParts } from "../records/record-parts.js";
-import { appendRecord } from "../records/tree-records.js";
-import { type StoredRecord, withoutHistory } from "./store-codec.js";
-import { KvSnapshotReader } from "./store-reader.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { ChangedPages, PageSource } from "../../../raft/ports/page-store.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import type { AuthState } from "../auth/auth-state.ts";
+import { History } from "../history/history.ts";
+import { KvStore } from "../kv-store.ts";
+import { KvView } from "../kv-view.ts";
+import type { LeasePart } from "../leases/lease-snapshot-reader.ts";
+import { LeaseTable } from "../leases/lease-table.ts";
+import { putLease } from "../leases/lease-trees.ts";
+import { Forest } from "../pages/forest.ts";
+import { Pager } from "../pages/pager.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import { appendRecord } from "../records/tree-records.ts";
+import { type StoredRecord, withoutHistory } from "./store-codec.ts";
+import { KvSnapshotReader } from "./store-reader.ts";
 
 /** A quarter of a node's cache, because the same process may also run a node. */
 const cacheBytes = 8 * 2 ** 20;

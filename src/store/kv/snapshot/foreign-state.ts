@@ -1,20 +1,21 @@
-import { stringToKey, Writer } from "@d-engine/codec";
-import type { SnapshotRecord } from "@d-engine/core";
-import { authSnapshotRecords } from "../auth/auth-snapshot.js";
-import type { AuthState } from "../auth/auth-state.js";
-import type { LeaseOptions } from "../leases/lease.js";
-import { encodeLease, encodeLeaseState } from "../leases/lease-codec.js";
-import { LEASE_NAMESPACE } from "../leases/lease-snapshot.js";
-import { numberedKey } from "../leases/numbered-key.js";
-import type { KvRecord } from "../records/record.js";
-import { KV_NAMESPACE } from "./namespaces.js";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { authSnapshotRecords } from "../auth/auth-snapshot.ts";
+import type { AuthState } from "../auth/auth-state.ts";
+import type { LeaseOptions } from "../leases/lease.ts";
+import { encodeLease, encodeLeaseState } from "../leases/lease-codec.ts";
+import { LEASE_NAMESPACE } from "../leases/lease-snapshot.ts";
+import { numberedKey } from "../leases/numbered-key.ts";
+import type { KvRecord } from "../records/record.ts";
+import { KV_NAMESPACE } from "./namespaces.ts";
 import {
   encodeStoreEnd,
   encodeStoreState,
   storedRecordSize,
   withoutHistory,
   writeStoredRecord,
-} from "./store-codec.js";
+} from "./store-codec.ts";
 
 /** A key imported from another store, with its original revisions and version. */
 export interface ForeignRecord extends Omit<KvRecord, "memory" | "from" | "to"> {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { Forest } from "../pages/forest.js";
-import { RecordParts } from "../records/record-parts.js";
-import { putRecord } from "../records/tree-records.js";
-import { HistoryRestoration } from "./history-restoration.js";
+import { Forest } from "../pages/forest.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import { putRecord } from "../records/tree-records.ts";
+import { HistoryRestoration } from "./history-restoration.ts";
 
 function recordOf(revision: number) {
   const value = new Uint8Array(0);

@@ -1,11 +1,11 @@
-import { History, type HistoryBounds } from "../history/history.js";
-import type { Forest } from "../pages/forest.js";
-import { SearchKey } from "../pages/search-key.js";
-import { type RecordNumbers, RecordParts } from "../records/record-parts.js";
-import { TreeRecords } from "../records/tree-records.js";
-import type { StoredEvent } from "./event-codec.js";
-import type { StoredRecord } from "./store-codec.js";
-import { corrupt } from "./store-reader.js";
+import { History, type HistoryBounds } from "../history/history.ts";
+import type { Forest } from "../pages/forest.ts";
+import { SearchKey } from "../pages/search-key.ts";
+import { type RecordNumbers, RecordParts } from "../records/record-parts.ts";
+import { TreeRecords } from "../records/tree-records.ts";
+import type { StoredEvent } from "./event-codec.ts";
+import type { StoredRecord } from "./store-codec.ts";
+import { corrupt } from "./store-reader.ts";
 
 /** A key's latest event so far. */
 interface Latest {

@@ -1,21 +1,17 @@
-import {
-  assertNever,
-  invariant,
-  type LogIndex,
-  type SnapshotRecord,
-  type StateRestoration,
-} from "@d-engine/core";
-import type { ChangedPages } from "@d-engine/core/internal";
-import type { AuthState } from "../auth/auth-state.js";
-import { KvStore } from "../kv-store.js";
-import { LeaseRestoration } from "../leases/lease-restoration.js";
-import { Forest } from "../pages/forest.js";
-import type { Pager } from "../pages/pager.js";
-import { RecordParts } from "../records/record-parts.js";
-import { appendRecord } from "../records/tree-records.js";
-import { HistoryRestoration } from "./history-restoration.js";
-import type { StoredRecord } from "./store-codec.js";
-import { KvSnapshotReader } from "./store-reader.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { assertNever, invariant } from "../../../base/invariant.ts";
+import type { ChangedPages } from "../../../raft/ports/page-store.ts";
+import type { SnapshotRecord, StateRestoration } from "../../../raft/ports/state-machine.ts";
+import type { AuthState } from "../auth/auth-state.ts";
+import { KvStore } from "../kv-store.ts";
+import { LeaseRestoration } from "../leases/lease-restoration.ts";
+import { Forest } from "../pages/forest.ts";
+import type { Pager } from "../pages/pager.ts";
+import { RecordParts } from "../records/record-parts.ts";
+import { appendRecord } from "../records/tree-records.ts";
+import { HistoryRestoration } from "./history-restoration.ts";
+import type { StoredRecord } from "./store-codec.ts";
+import { KvSnapshotReader } from "./store-reader.ts";
 
 /** Builds a new store from a snapshot, copying each record, while the live store keeps serving. */
 export class KvRestoration implements StateRestoration {

@@ -1,8 +1,9 @@
-import { encodeKvWrite, Slab } from "@d-engine/codec";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { applyNext, bytes, machineWith, put } from "../../test/commands.js";
-import { EventCell } from "../history/event-cell.js";
-import { KvStateMachine } from "../kv-state-machine.js";
+import { applyNext, bytes, machineWith, put } from "../../../../test/kv/commands.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../wire/codec/write-marks.ts";
+import { EventCell } from "../history/event-cell.ts";
+import { KvStateMachine } from "../kv-state-machine.ts";
 
 it("reads each event about once, even if its revision spans many pages", () => {
   const keys = 5_000;

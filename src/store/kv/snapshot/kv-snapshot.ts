@@ -1,20 +1,23 @@
-import { Slab, Writer } from "@d-engine/codec";
-import { invariant, type LogIndex, type SnapshotRecord, type StateSnapshot } from "@d-engine/core";
-import { authSnapshotRecords } from "../auth/auth-snapshot.js";
-import type { KvEvent } from "../history/kv-event.js";
-import type { KvView } from "../kv-view.js";
-import { leaseSnapshotRecords } from "../leases/lease-snapshot.js";
-import type { KvRecord } from "../records/record.js";
-import type { StoreState } from "../store-state.js";
-import { storedEventSize, writeStoredEvent } from "./event-codec.js";
-import { eventKeyBytes, writeEventKey } from "./event-key.js";
-import { KV_NAMESPACE } from "./namespaces.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { SnapshotRecord, StateSnapshot } from "../../../raft/ports/state-machine.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import { authSnapshotRecords } from "../auth/auth-snapshot.ts";
+import type { KvEvent } from "../history/kv-event.ts";
+import type { KvView } from "../kv-view.ts";
+import { leaseSnapshotRecords } from "../leases/lease-snapshot.ts";
+import type { KvRecord } from "../records/record.ts";
+import type { StoreState } from "../store-state.ts";
+import { storedEventSize, writeStoredEvent } from "./event-codec.ts";
+import { eventKeyBytes, writeEventKey } from "./event-key.ts";
+import { KV_NAMESPACE } from "./namespaces.ts";
 import {
   encodeStoreEnd,
   encodeStoreState,
   storedRecordSize,
   writeStoredRecord,
-} from "./store-codec.js";
+} from "./store-codec.ts";
 
 /** Maximum size of the revision bitmap (2 MiB). Revisions this far apart share a bit. */
 const bitsMax = 2 ** 24;

@@ -1,4 +1,4 @@
-import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
+import { SNAPSHOT_NAMESPACE } from "../../../raft/ports/state-machine.ts";
 
 /**
  * Key prefixes of the store's snapshot records. Records appear in byte order: the state, one record

@@ -1,10 +1,11 @@
-import { EngineError, type SnapshotRecord } from "@d-engine/core";
-import { type Lease, visibleLease } from "../leases/lease.js";
-import { encodeLease } from "../leases/lease-codec.js";
-import type { LeasePart } from "../leases/lease-snapshot-reader.js";
-import { KV_NAMESPACE } from "./namespaces.js";
-import { encodeStoreEnd, encodeStoreState, withoutHistory } from "./store-codec.js";
-import { KvSnapshotReader } from "./store-reader.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { type Lease, visibleLease } from "../leases/lease.ts";
+import { encodeLease } from "../leases/lease-codec.ts";
+import type { LeasePart } from "../leases/lease-snapshot-reader.ts";
+import { KV_NAMESPACE } from "./namespaces.ts";
+import { encodeStoreEnd, encodeStoreState, withoutHistory } from "./store-codec.ts";
+import { KvSnapshotReader } from "./store-reader.ts";
 
 /**
  * The amount by which `KvBackupTransform` raises the backup's revision by default. The original

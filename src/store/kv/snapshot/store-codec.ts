@@ -1,6 +1,9 @@
-import { Reader, refuseUnknownField, varintSize, Writer } from "@d-engine/codec";
-import type { HistoryBounds } from "../history/history.js";
-import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { refuseUnknownField } from "../../../wire/codec/unknown-field.ts";
+import { varintSize } from "../../../wire/codec/wire-type.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import type { HistoryBounds } from "../history/history.ts";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.ts";
 
 /** Encodes the store's snapshot records as `d_engine.kv.v1` messages. */
 

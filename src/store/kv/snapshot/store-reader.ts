@@ -1,20 +1,24 @@
-import { CodecError, keyToString, newerVersion, Reader } from "@d-engine/codec";
-import { EngineError, type SnapshotRecord } from "@d-engine/core";
-import { AUTH_NAMESPACE } from "../auth/auth-snapshot.js";
-import { type AuthPart, AuthSnapshotReader } from "../auth/auth-snapshot-reader.js";
-import type { AuthState } from "../auth/auth-state.js";
-import { LEASE_NAMESPACE } from "../leases/lease-snapshot.js";
-import { type LeasePart, LeaseSnapshotReader } from "../leases/lease-snapshot-reader.js";
-import { readStoredEvent, type StoredEvent } from "./event-codec.js";
-import { eventKeyBytes, readEventKey } from "./event-key.js";
-import { KV_NAMESPACE } from "./namespaces.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SnapshotRecord } from "../../../raft/ports/state-machine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import { Reader } from "../../../wire/codec/reader.ts";
+import { newerVersion } from "../../../wire/codec/unknown-field.ts";
+import { AUTH_NAMESPACE } from "../auth/auth-snapshot.ts";
+import { type AuthPart, AuthSnapshotReader } from "../auth/auth-snapshot-reader.ts";
+import type { AuthState } from "../auth/auth-state.ts";
+import { LEASE_NAMESPACE } from "../leases/lease-snapshot.ts";
+import { type LeasePart, LeaseSnapshotReader } from "../leases/lease-snapshot-reader.ts";
+import { readStoredEvent, type StoredEvent } from "./event-codec.ts";
+import { eventKeyBytes, readEventKey } from "./event-key.ts";
+import { KV_NAMESPACE } from "./namespaces.ts";
 import {
   readStoredRecord,
   readStoreEnd,
   readStoreState,
   type StoredRecord,
   type StoredState,
-} from "./store-codec.js";
+} from "./store-codec.ts";
 
 /** The contents of one record in a store snapshot. */
 export type StorePart =

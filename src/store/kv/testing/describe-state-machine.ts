@@ -1,6 +1,8 @@
-import { isEngineError, type LogIndex, type StateMachine } from "@d-engine/core";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { defineSnapshotTests } from "./snapshot-tests.js";
+import { isEngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { StateMachine } from "../../../raft/ports/state-machine.ts";
+import { defineSnapshotTests } from "./snapshot-tests.ts";
 
 /** Describes the state machine that the contract suite tests. */
 export interface StateMachineSubject<Machine extends StateMachine> {

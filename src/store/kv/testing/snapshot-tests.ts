@@ -1,12 +1,12 @@
+import { expect, it } from "vitest";
+import type { LogIndex } from "../../../base/ids.ts";
 import {
-  type LogIndex,
   SNAPSHOT_NAMESPACE,
   type SnapshotRecord,
   type StateMachine,
   type StateSnapshot,
-} from "@d-engine/core";
-import { expect, it } from "vitest";
-import type { StateMachineSubject } from "./describe-state-machine.js";
+} from "../../../raft/ports/state-machine.ts";
+import type { StateMachineSubject } from "./describe-state-machine.ts";
 
 /** A machine that implements `snapshot` and `restore`. */
 type Restorable<Machine extends StateMachine> = Machine &

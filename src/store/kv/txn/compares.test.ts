@@ -1,9 +1,10 @@
-import { type Compare, stringToKey } from "@d-engine/codec";
-import { workDone, workSince } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { KvStore } from "../kv-store.js";
-import { runToCompletion } from "../parts.js";
-import { compareHolds } from "./compares.js";
+import { workDone, workSince } from "../../../base/work.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
+import type { Compare } from "../../../wire/codec/kv-command.ts";
+import { KvStore } from "../kv-store.ts";
+import { runToCompletion } from "../parts.ts";
+import { compareHolds } from "./compares.ts";
 
 const value = new Uint8Array(1);
 const span = { key: stringToKey("p/"), rangeEnd: stringToKey("p0") };

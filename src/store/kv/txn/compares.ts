@@ -1,14 +1,14 @@
-import type { Compare, CompareResult } from "@d-engine/codec";
-import { keyToString } from "@d-engine/codec";
-import { assertNever } from "@d-engine/core";
-import { compareBytes } from "../compare-bytes.js";
-import type { History } from "../history/history.js";
-import { visibleLease } from "../leases/lease.js";
-import type { LeaseTable } from "../leases/lease-table.js";
-import { type InParts, PART_KEYS } from "../parts.js";
-import { type KeyRange, lowestByte, spanRange } from "../prefix-range.js";
-import { type KvRecord, recordValue, valueBytes } from "../records/record.js";
-import type { RecordReader } from "../records/record-reader.js";
+import { assertNever } from "../../../base/invariant.ts";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { Compare, CompareResult } from "../../../wire/codec/kv-command.ts";
+import { compareBytes } from "../compare-bytes.ts";
+import type { History } from "../history/history.ts";
+import { visibleLease } from "../leases/lease.ts";
+import type { LeaseTable } from "../leases/lease-table.ts";
+import { type InParts, PART_KEYS } from "../parts.ts";
+import { type KeyRange, lowestByte, spanRange } from "../prefix-range.ts";
+import { type KvRecord, recordValue, valueBytes } from "../records/record.ts";
+import type { RecordReader } from "../records/record-reader.ts";
 
 /** Keys that range compares examine between two yields: about a millisecond of work. */
 const partKeys = 4_096;

@@ -1,23 +1,19 @@
-import {
-  type DeleteRangeCommand,
-  keyToString,
-  type PutCommand,
-  type RangeQuery,
-  type TxnCommand,
-} from "@d-engine/codec";
-import { deleteRefusal } from "../handlers/delete-range.js";
-import { keepRefusal } from "../handlers/put.js";
-import { revisionRefusal } from "../history/revision-refusals.js";
-import type { KvStore } from "../kv-store.js";
-import { type InParts, runToCompletion } from "../parts.js";
-import type { WriteRefusal } from "../write-outcome.js";
+import { keyToString } from "../../../wire/codec/key-string.ts";
+import type { DeleteRangeCommand, RangeQuery, TxnCommand } from "../../../wire/codec/kv-command.ts";
+import type { PutCommand } from "../../../wire/codec/put-command.ts";
+import { deleteRefusal } from "../handlers/delete-range.ts";
+import { keepRefusal } from "../handlers/put.ts";
+import { revisionRefusal } from "../history/revision-refusals.ts";
+import type { KvStore } from "../kv-store.ts";
+import { type InParts, runToCompletion } from "../parts.ts";
+import type { WriteRefusal } from "../write-outcome.ts";
 import {
   type CompareSource,
   type CompareWork,
   compareHolds,
   holdsAtOnce,
   startsNewStep,
-} from "./compares.js";
+} from "./compares.ts";
 
 /** The operations that a transaction will run, once its compares are evaluated. */
 export interface TxnPlan {

@@ -1,5 +1,5 @@
-import type { Crc32 } from "../crc32.js";
-import { dataCorruption } from "../storage-errors.js";
+import type { Crc32 } from "../crc32.ts";
+import { dataCorruption } from "../storage-errors.ts";
 
 /**
  * Formats readable JSON with a checksum. The first line is exactly `{"crc32":"xxxxxxxx",` and holds

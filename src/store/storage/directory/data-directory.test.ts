@@ -1,10 +1,10 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { tableCrc32 } from "../crc32.js";
-import { commandEntries, testIdentity } from "../testing/log-session.js";
-import { seededRandom } from "../testing/seeded-random.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
-import { formatIdentity } from "./identity-file.js";
+import { EngineError } from "../../../base/errors.ts";
+import { tableCrc32 } from "../crc32.ts";
+import { commandEntries, testIdentity } from "../testing/log-session.ts";
+import { seededRandom } from "../testing/seeded-random.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
+import { formatIdentity } from "./identity-file.ts";
 
 const identityPath = "/data/identity.json";
 

@@ -1,8 +1,8 @@
-import { EngineError } from "@d-engine/core";
-import type { DirectoryLock, FileSystem, Held } from "../file-system.js";
-import { naming } from "../storage-errors.js";
-import { isExchangeName } from "./exchange.js";
-import { IDENTITY_NAME, IDENTITY_TEMPORARY_NAME } from "./identity-file.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { DirectoryLock, FileSystem, Held } from "../file-system.ts";
+import { naming } from "../storage-errors.ts";
+import { isExchangeName } from "./exchange.ts";
+import { IDENTITY_NAME, IDENTITY_TEMPORARY_NAME } from "./identity-file.ts";
 
 /** The log's subdirectory in a data directory. */
 export const LOG_NAME = "log";

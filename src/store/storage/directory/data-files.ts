@@ -1,7 +1,7 @@
-import { naming } from "../storage-errors.js";
-import { DATA_FOLDERS } from "./data-directory.js";
-import type { ExchangeContext } from "./exchange.js";
-import { IDENTITY_NAME } from "./identity-file.js";
+import { naming } from "../storage-errors.ts";
+import { DATA_FOLDERS } from "./data-directory.ts";
+import type { ExchangeContext } from "./exchange.ts";
+import { IDENTITY_NAME } from "./identity-file.ts";
 
 /** Lists the identity, log, snapshot and page files, relative to the data directory. */
 export async function dataFiles(context: ExchangeContext): Promise<readonly string[]> {

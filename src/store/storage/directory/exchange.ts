@@ -1,10 +1,10 @@
-import type { Crc32 } from "../crc32.js";
-import type { FileSystem } from "../file-system.js";
-import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { dataCorruption, naming } from "../storage-errors.js";
-import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
-import { checkDirectory, pathDamage, refuseWrongKind } from "./file-kinds.js";
-import { removeTree } from "./remove-tree.js";
+import type { Crc32 } from "../crc32.ts";
+import type { FileSystem } from "../file-system.ts";
+import { readSmallFile, replaceSmallFile } from "../small-file.ts";
+import { dataCorruption, naming } from "../storage-errors.ts";
+import { formatCheckedJson, parseCheckedJson } from "./checked-json.ts";
+import { checkDirectory, pathDamage, refuseWrongKind } from "./file-kinds.ts";
+import { removeTree } from "./remove-tree.ts";
 
 /**
  * An exchange replaces files in a data directory atomically, even if the process crashes. It adds

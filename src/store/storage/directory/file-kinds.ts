@@ -1,6 +1,6 @@
-import { EngineError } from "@d-engine/core";
-import type { FileStatus, FileSystem } from "../file-system.js";
-import { FileDamage, naming } from "../storage-errors.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { FileStatus, FileSystem } from "../file-system.ts";
+import { FileDamage, naming } from "../storage-errors.ts";
 
 /** Returns an error for damage to a whole file or directory. */
 export function pathDamage(path: string, what: string): FileDamage {

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isLinux, skipAllIf } from "../../../../tools/checks/platforms/skips.js";
-import { nodeFileSystem } from "../node/node-file-system.js";
-import { isCopied } from "./file-origin.js";
-import { StartFile } from "./start-file.js";
+import { isLinux, skipAllIf } from "../../../../tools/checks/platforms/skips.ts";
+import { nodeFileSystem } from "../node/node-file-system.ts";
+import { isCopied } from "./file-origin.ts";
+import { StartFile } from "./start-file.ts";
 
 /**
  * Replaces the times of the files in a new folder, which makes them an input. Without `statx`, the

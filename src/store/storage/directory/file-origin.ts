@@ -1,4 +1,4 @@
-import type { FileStatus } from "../file-system.js";
+import type { FileStatus } from "../file-system.ts";
 
 /** The facts that a file records about itself, so that a copy can be detected. */
 export interface RecordedOrigin {

@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
-import { errnoOf, naming } from "../storage-errors.js";
-import { claimDirectory, LOCK_NAME } from "./data-directory.js";
-import { dataFiles, finishedFiles } from "./data-files.js";
-import { type ExchangeContext, exchangeFiles, finishExchange, PREPARED_NAME } from "./exchange.js";
-import { removeTree } from "./remove-tree.js";
+import { EngineError } from "../../../base/errors.ts";
+import { errnoOf, naming } from "../storage-errors.ts";
+import { claimDirectory, LOCK_NAME } from "./data-directory.ts";
+import { dataFiles, finishedFiles } from "./data-files.ts";
+import { type ExchangeContext, exchangeFiles, finishExchange, PREPARED_NAME } from "./exchange.ts";
+import { removeTree } from "./remove-tree.ts";
 
 /**
  * Atomically fills an empty directory with the data directory that `make` builds at the path it is

@@ -1,12 +1,14 @@
-import { CodecError, encodeConfigurationRecord } from "@d-engine/codec";
-import { EngineError, type LogIndex, type NodeIdentity } from "@d-engine/core";
-import type { StoreOrigin } from "@d-engine/core/internal";
-import type { Crc32 } from "../crc32.js";
-import type { FileSystem } from "../file-system.js";
-import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { dataCorruption, naming } from "../storage-errors.js";
-import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
-import { refuseWrongKind } from "./file-kinds.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { NodeIdentity, StoreOrigin } from "../../../raft/ports/storage-engine.ts";
+import { CodecError } from "../../../wire/codec/codec-error.ts";
+import { encodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
+import type { Crc32 } from "../crc32.ts";
+import type { FileSystem } from "../file-system.ts";
+import { readSmallFile, replaceSmallFile } from "../small-file.ts";
+import { dataCorruption, naming } from "../storage-errors.ts";
+import { formatCheckedJson, parseCheckedJson } from "./checked-json.ts";
+import { refuseWrongKind } from "./file-kinds.ts";
 
 /**
  * `identity.json` is a checksummed JSON file that records which node owns a directory and which

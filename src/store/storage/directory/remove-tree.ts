@@ -1,4 +1,4 @@
-import type { FileSystem } from "../file-system.js";
+import type { FileSystem } from "../file-system.ts";
 
 /** Removes a directory and its contents, if it exists. */
 export async function removeTree(fileSystem: FileSystem, directory: string): Promise<void> {

@@ -1,6 +1,6 @@
-import { nodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
+import { nodeId } from "../../../base/ids.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
 
 const path = "/data/.starts";
 const two = nodeId(2);

@@ -1,19 +1,19 @@
-import {
-  type DirectoryMarks,
-  type DirectoryStart,
-  EngineError,
-  type KnownStart,
-  type NodeId,
-  type StartRecords,
-  startAfter,
-} from "@d-engine/core";
-import type { Crc32 } from "../crc32.js";
-import type { FileSystem } from "../file-system.js";
-import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { dataCorruption, FileDamage, isNoSpace, naming } from "../storage-errors.js";
-import { formatCheckedJson, parseCheckedJson } from "./checked-json.js";
-import { refuseWrongKind } from "./file-kinds.js";
-import { isCopied, originOf, type RecordedOrigin } from "./file-origin.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { NodeId } from "../../../base/ids.ts";
+import type {
+  DirectoryMarks,
+  DirectoryStart,
+  KnownStart,
+  StartRecords,
+} from "../../../raft/ports/storage-engine.ts";
+import { startAfter } from "../../../raft/start-lineage.ts";
+import type { Crc32 } from "../crc32.ts";
+import type { FileSystem } from "../file-system.ts";
+import { readSmallFile, replaceSmallFile } from "../small-file.ts";
+import { dataCorruption, FileDamage, isNoSpace, naming } from "../storage-errors.ts";
+import { formatCheckedJson, parseCheckedJson } from "./checked-json.ts";
+import { refuseWrongKind } from "./file-kinds.ts";
+import { isCopied, originOf, type RecordedOrigin } from "./file-origin.ts";
 
 /**
  * `.starts.json` counts the incarnations (startups) of a data directory and records the latest

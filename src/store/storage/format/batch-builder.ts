@@ -1,16 +1,13 @@
-import { entrySize, Writer, writeEntry } from "@d-engine/codec";
-import {
-  type Entry,
-  type HardState,
-  invariant,
-  type LogId,
-  type LogIndex,
-  type Term,
-} from "@d-engine/core";
-import type { Crc32 } from "../crc32.js";
-import { type BatchStamp, sealBatch } from "./batch-header.js";
-import { putUint32 } from "./little-endian.js";
-import { BATCH_HEADER_BYTES, padToSector, SECTOR_BYTES } from "./log-format.js";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { entrySize, writeEntry } from "../../../wire/codec/entry-encoder.ts";
+import { Writer } from "../../../wire/codec/writer.ts";
+import type { Crc32 } from "../crc32.ts";
+import { type BatchStamp, sealBatch } from "./batch-header.ts";
+import { putUint32 } from "./little-endian.ts";
+import { BATCH_HEADER_BYTES, padToSector, SECTOR_BYTES } from "./log-format.ts";
 import {
   ENTRY_LENGTH_BYTES,
   HARD_STATE_RECORD_BYTES,
@@ -19,7 +16,7 @@ import {
   putRunHead,
   RESET_RECORD_BYTES,
   RUN_HEAD_BYTES,
-} from "./records.js";
+} from "./records.ts";
 
 /** The position of a run of entries within its batch, for the in-memory index. */
 export interface BatchRun {

@@ -1,6 +1,6 @@
-import type { Crc32 } from "../crc32.js";
-import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.js";
-import { BATCH_HEADER_BYTES, FORMAT_VERSION, padToSector, SECTOR_BYTES } from "./log-format.js";
+import type { Crc32 } from "../crc32.ts";
+import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.ts";
+import { BATCH_HEADER_BYTES, FORMAT_VERSION, padToSector, SECTOR_BYTES } from "./log-format.ts";
 
 /** 64 random bits that identify one use of a segment file. */
 export type Nonce = bigint;

@@ -1,15 +1,15 @@
 import { crc32 } from "node:zlib";
-import type { LogIndex, Term } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { tableCrc32 } from "../crc32.js";
-import { readDataRecords } from "../log/data-records.js";
-import { parseSegmentName, segmentName, spareName } from "../log/segment-name.js";
-import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.js";
-import { BatchBuilder, type BatchRun, type LogChange } from "./batch-builder.js";
-import { batchBytes, looksLikeBatch, parseBatchHeader, sealBatch } from "./batch-header.js";
-import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.js";
-import { getSegmentRecord, putSegmentRecord, segmentRecord } from "./records.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { tableCrc32 } from "../crc32.ts";
+import { readDataRecords } from "../log/data-records.ts";
+import { parseSegmentName, segmentName, spareName } from "../log/segment-name.ts";
+import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.ts";
+import { BatchBuilder, type BatchRun, type LogChange } from "./batch-builder.ts";
+import { batchBytes, looksLikeBatch, parseBatchHeader, sealBatch } from "./batch-header.ts";
+import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.ts";
+import { getSegmentRecord, putSegmentRecord, segmentRecord } from "./records.ts";
 
 describe("tableCrc32", () => {
   it("matches zlib", async () => {

@@ -1,5 +1,5 @@
-import { InvariantViolation } from "@d-engine/core";
-import { getUint32, putUint32 } from "@d-engine/core/internal";
+import { InvariantViolation } from "../../../base/invariant.ts";
+import { getUint32, putUint32 } from "../../../base/little-endian.ts";
 
 export { getUint32, putUint32 };
 

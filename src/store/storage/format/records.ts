@@ -1,5 +1,6 @@
-import type { HardState, LogId, LogIndex, NodeId, Term } from "@d-engine/core";
-import { type Nonce, nonceAt, putNonce } from "./batch-header.js";
+import type { LogId, LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import { type Nonce, nonceAt, putNonce } from "./batch-header.ts";
 import {
   getFloat64,
   getUint32,
@@ -7,8 +8,8 @@ import {
   putFloat64,
   putUint32,
   putUint64,
-} from "./little-endian.js";
-import { FORMAT_VERSION } from "./log-format.js";
+} from "./little-endian.ts";
+import { FORMAT_VERSION } from "./log-format.ts";
 
 /** The contents of a segment's first batch. See `log-format.ts` for the layout. */
 export interface SegmentRecord {

@@ -1,13 +1,15 @@
-import { type HardState, invariant, type LogIndex } from "@d-engine/core";
-import type { BatchBuilder } from "../format/batch-builder.js";
-import { type BatchKind, type Nonce, sealBatch } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
-import { putSegmentRecord, SEGMENT_RECORD_BYTES, segmentRecord } from "../format/records.js";
-import { naming, overwriteDiskFullAdvice } from "../storage-errors.js";
-import { drawNonce, type LogContext } from "./log-context.js";
-import type { LogMap } from "./log-map.js";
-import { type HeldSegment, Segment } from "./segment.js";
-import type { SegmentPool } from "./segment-pool.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { BatchBuilder } from "../format/batch-builder.ts";
+import { type BatchKind, type Nonce, sealBatch } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
+import { putSegmentRecord, SEGMENT_RECORD_BYTES, segmentRecord } from "../format/records.ts";
+import { naming, overwriteDiskFullAdvice } from "../storage-errors.ts";
+import { drawNonce, type LogContext } from "./log-context.ts";
+import type { LogMap } from "./log-map.ts";
+import { type HeldSegment, Segment } from "./segment.ts";
+import type { SegmentPool } from "./segment-pool.ts";
 
 /** The state from which appending continues, after recovery or for a new log. */
 export interface WritePosition {

@@ -1,10 +1,10 @@
-import type { BatchId, LogId, LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntry } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
-import { BatchQueue } from "./batch-queue.js";
-import { PendingWrites } from "./pending-writes.js";
-import { TermRuns } from "./term-runs.js";
+import type { BatchId, LogId, LogIndex, Term } from "../../../base/ids.ts";
+import { commandEntry } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
+import { BatchQueue } from "./batch-queue.ts";
+import { PendingWrites } from "./pending-writes.ts";
+import { TermRuns } from "./term-runs.ts";
 
 const batchBytesMax = 2048;
 

@@ -1,16 +1,11 @@
-import {
-  type BatchId,
-  EngineError,
-  type Entry,
-  entryBytes,
-  invariant,
-  type LogIndex,
-  type LogWrite,
-  type Term,
-} from "@d-engine/core";
-import { BatchBuilder } from "../format/batch-builder.js";
-import type { PendingWrites } from "./pending-writes.js";
-import type { TermRuns } from "./term-runs.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { BatchId, LogIndex, Term } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import { type Entry, entryBytes } from "../../../raft/entry.ts";
+import type { LogWrite } from "../../../raft/ports/log-store.ts";
+import { BatchBuilder } from "../format/batch-builder.ts";
+import type { PendingWrites } from "./pending-writes.ts";
+import type { TermRuns } from "./term-runs.ts";
 
 /** One batch, ready to be written. */
 export interface FilledBatch {

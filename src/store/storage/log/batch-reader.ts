@@ -1,13 +1,13 @@
-import { EngineError } from "@d-engine/core";
-import type { Crc32 } from "../crc32.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Crc32 } from "../crc32.ts";
 import {
   type BatchHeader,
   batchBytes,
   type Nonce,
   parseBatchHeader,
-} from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES, FORMAT_VERSION, SECTOR_BYTES } from "../format/log-format.js";
-import type { SegmentReader } from "./segment-reader.js";
+} from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES, FORMAT_VERSION, SECTOR_BYTES } from "../format/log-format.ts";
+import type { SegmentReader } from "./segment-reader.ts";
 
 /** A batch whose checksums have been verified. */
 export interface CheckedBatch {

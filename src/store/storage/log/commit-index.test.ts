@@ -1,7 +1,7 @@
-import type { LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntry } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { commandEntry } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
 
 const second = "/data/log/0000000000000002.log";
 

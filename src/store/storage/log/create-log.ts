@@ -1,14 +1,14 @@
-import { LOG_ORIGIN, type LogIndex } from "@d-engine/core";
-import { dataCorruption, naming } from "../storage-errors.js";
-import { BatchAppender } from "./batch-appender.js";
-import { drawNonce, type LogContext } from "./log-context.js";
-import { findLogFiles } from "./log-files.js";
-import { LogMap } from "./log-map.js";
-import { PREPARE_NAME, segmentName } from "./segment-name.js";
-import { readBuffer, SegmentReader } from "./segment-reader.js";
-import { findLaterBatch } from "./segment-scan.js";
-import { firstSegmentBytes } from "./segment-sizes.js";
-import { zeroFill } from "./zero-fill.js";
+import { LOG_ORIGIN, type LogIndex } from "../../../base/ids.ts";
+import { dataCorruption, naming } from "../storage-errors.ts";
+import { BatchAppender } from "./batch-appender.ts";
+import { drawNonce, type LogContext } from "./log-context.ts";
+import { findLogFiles } from "./log-files.ts";
+import { LogMap } from "./log-map.ts";
+import { PREPARE_NAME, segmentName } from "./segment-name.ts";
+import { readBuffer, SegmentReader } from "./segment-reader.ts";
+import { findLaterBatch } from "./segment-scan.ts";
+import { firstSegmentBytes } from "./segment-sizes.ts";
+import { zeroFill } from "./zero-fill.ts";
 
 /**
  * Durably creates an empty log: one segment with its first batch. Safe to call again after a crash

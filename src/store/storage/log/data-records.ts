@@ -1,7 +1,7 @@
-import type { HardState } from "@d-engine/core";
-import type { LogChange } from "../format/batch-builder.js";
-import { getUint32 } from "../format/little-endian.js";
-import { BATCH_HEADER_BYTES } from "../format/log-format.js";
+import type { HardState } from "../../../raft/effects.ts";
+import type { LogChange } from "../format/batch-builder.ts";
+import { getUint32 } from "../format/little-endian.ts";
+import { BATCH_HEADER_BYTES } from "../format/log-format.ts";
 import {
   ENTRY_LENGTH_BYTES,
   getHardState,
@@ -13,7 +13,7 @@ import {
   RESET_RECORD_BYTES,
   RUN_HEAD_BYTES,
   RUN_RECORD,
-} from "../format/records.js";
+} from "../format/records.ts";
 
 export interface DataRecords {
   /** Changes in the order they take effect. */

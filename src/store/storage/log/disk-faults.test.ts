@@ -1,16 +1,17 @@
-import { EngineError, type LogIndex, type Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { FileStorage } from "../file-storage.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { FileStorage } from "../file-storage.ts";
 import {
   commandEntries,
   commandEntry,
   hardStateOf,
   LogSession,
   openOptions,
-} from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
+} from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
 
-import type { FileLog } from "./file-log.js";
+import type { FileLog } from "./file-log.ts";
 
 const tuning = { segmentBytes: 8192, batchBytesMax: 2048 };
 

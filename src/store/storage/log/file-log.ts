@@ -1,30 +1,29 @@
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { Entry } from "../../../raft/entry.ts";
 import type {
-  Entry,
   EntryLocation,
-  HardState,
-  LogId,
-  LogIndex,
   LogStore,
   LogStoreListener,
   LogWrite,
   RecoveredLog,
-} from "@d-engine/core";
-import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
-import type { BatchAppender } from "./batch-appender.js";
-import { BatchQueue } from "./batch-queue.js";
-import type { LogContext } from "./log-context.js";
-import type { LogMap } from "./log-map.js";
-import { LogReader } from "./log-reader.js";
-import { LogRoom } from "./log-room.js";
-import { LogWriter } from "./log-writer.js";
-import { PendingWrites } from "./pending-writes.js";
-import { type CoveringSnapshot, reconcileSnapshot } from "./reconcile-snapshot.js";
-import { type RecoveryReports, recoverLog } from "./recover-log.js";
-import { rewriteNewest } from "./rewrite-newest.js";
-import type { Segment } from "./segment.js";
-import { SegmentPool } from "./segment-pool.js";
-import { SEGMENT_BYTES_MAX } from "./segment-sizes.js";
-import { TermRuns } from "./term-runs.js";
+} from "../../../raft/ports/log-store.ts";
+import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.ts";
+import type { BatchAppender } from "./batch-appender.ts";
+import { BatchQueue } from "./batch-queue.ts";
+import type { LogContext } from "./log-context.ts";
+import type { LogMap } from "./log-map.ts";
+import { LogReader } from "./log-reader.ts";
+import { LogRoom } from "./log-room.ts";
+import { LogWriter } from "./log-writer.ts";
+import { PendingWrites } from "./pending-writes.ts";
+import { type CoveringSnapshot, reconcileSnapshot } from "./reconcile-snapshot.ts";
+import { type RecoveryReports, recoverLog } from "./recover-log.ts";
+import { rewriteNewest } from "./rewrite-newest.ts";
+import type { Segment } from "./segment.ts";
+import { SegmentPool } from "./segment-pool.ts";
+import { SEGMENT_BYTES_MAX } from "./segment-sizes.ts";
+import { TermRuns } from "./term-runs.ts";
 
 /**
  * A node's durable log (see `log-format.ts` for the format). Open it with `openFileLog`. It holds

@@ -1,4 +1,4 @@
-import { dataCorruption, FileDamage } from "../storage-errors.js";
+import { dataCorruption, FileDamage } from "../storage-errors.ts";
 
 /**
  * Intact data that contradicts other intact data, as when two processes wrote to one directory.

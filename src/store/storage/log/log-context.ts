@@ -1,9 +1,8 @@
-import type { Clock } from "@d-engine/core";
-import type { Crc32 } from "../crc32.js";
-import type { FileSystem } from "../file-system.js";
-import type { Nonce } from "../format/batch-header.js";
-import { nonceAt } from "../format/batch-header.js";
-import type { LogCounters } from "./log-counters.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Crc32 } from "../crc32.ts";
+import type { FileSystem } from "../file-system.ts";
+import { type Nonce, nonceAt } from "../format/batch-header.ts";
+import type { LogCounters } from "./log-counters.ts";
 
 /** Dependencies and settings shared by all parts of a log, with defaults already applied. */
 export interface LogContext {

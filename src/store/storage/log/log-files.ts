@@ -1,9 +1,9 @@
-import { expectingKind, pathDamage } from "../directory/file-kinds.js";
-import { dataCorruption, errnoOf, naming } from "../storage-errors.js";
-import type { LogContext } from "./log-context.js";
-import { parseSegmentName, segmentName, spareName } from "./segment-name.js";
-import { isUsableSize } from "./segment-sizes.js";
-import type { Spare } from "./spare-segments.js";
+import { expectingKind, pathDamage } from "../directory/file-kinds.ts";
+import { dataCorruption, errnoOf, naming } from "../storage-errors.ts";
+import type { LogContext } from "./log-context.ts";
+import { parseSegmentName, segmentName, spareName } from "./segment-name.ts";
+import { isUsableSize } from "./segment-sizes.ts";
+import type { Spare } from "./spare-segments.ts";
 
 /** The files found in a log directory at startup. */
 export interface LogFiles {

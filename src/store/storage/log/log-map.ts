@@ -1,8 +1,10 @@
-import { type EntryLocation, invariant, type LogId, type LogIndex } from "@d-engine/core";
-import type { BatchRun, LogChange } from "../format/batch-builder.js";
-import type { RunPlace, RunTable } from "./run-table.js";
-import type { Segment } from "./segment.js";
-import { TermRuns } from "./term-runs.js";
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { EntryLocation } from "../../../raft/ports/log-store.ts";
+import type { BatchRun, LogChange } from "../format/batch-builder.ts";
+import type { RunPlace, RunTable } from "./run-table.ts";
+import type { Segment } from "./segment.ts";
+import { TermRuns } from "./term-runs.ts";
 
 /** The part of a run that a read needs: entries `[from, to)` of the run at `place`. */
 export interface RunSlice {

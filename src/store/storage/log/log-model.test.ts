@@ -1,9 +1,10 @@
-import type { Entry, LogIndex, Term } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { applyWrite, lastOf, newMemoryLogContent } from "../memory/memory-log-content.js";
-import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { applyWrite, lastOf, newMemoryLogContent } from "../memory/memory-log-content.ts";
+import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
 
 type Step =
   | {

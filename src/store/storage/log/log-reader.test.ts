@@ -1,8 +1,8 @@
-import { newLentMemory } from "@d-engine/codec/internal";
-import type { LogIndex } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { commandEntries, entryOf } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { newLentMemory } from "../../../wire/codec/lent-commands.ts";
+import { commandEntries, entryOf } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
 
 it("reads all batches with one disk read, which starts synchronously", async () => {
   const reads: string[] = [];

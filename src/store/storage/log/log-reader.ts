@@ -1,18 +1,22 @@
-import { plainEntry, Slab } from "@d-engine/codec";
-import { lenderOf } from "@d-engine/codec/internal";
-import { countWork, EngineError, type Entry, entryBytes, type LogIndex } from "@d-engine/core";
-import { getUint32 } from "../format/little-endian.js";
-import { ENTRY_LENGTH_BYTES, getRunTerm, RUN_HEAD_BYTES } from "../format/records.js";
-import { SerialQueue } from "../serial-queue.js";
-import { dataCorruption } from "../storage-errors.js";
-import { readBatch } from "./batch-reader.js";
-import type { LogContext } from "./log-context.js";
-import type { LogMap, RunSlice } from "./log-map.js";
-import { LogReplay } from "./log-replay.js";
-import type { PendingWrites } from "./pending-writes.js";
-import { RunDecoder } from "./run-decoder.js";
-import type { Segment } from "./segment.js";
-import { readBuffer, SegmentReader } from "./segment-reader.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { countWork } from "../../../base/work.ts";
+import { type Entry, entryBytes } from "../../../raft/entry.ts";
+import { lenderOf } from "../../../wire/codec/lent-commands.ts";
+import { plainEntry } from "../../../wire/codec/plain-entry.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { getUint32 } from "../format/little-endian.ts";
+import { ENTRY_LENGTH_BYTES, getRunTerm, RUN_HEAD_BYTES } from "../format/records.ts";
+import { SerialQueue } from "../serial-queue.ts";
+import { dataCorruption } from "../storage-errors.ts";
+import { readBatch } from "./batch-reader.ts";
+import type { LogContext } from "./log-context.ts";
+import type { LogMap, RunSlice } from "./log-map.ts";
+import { LogReplay } from "./log-replay.ts";
+import type { PendingWrites } from "./pending-writes.ts";
+import { RunDecoder } from "./run-decoder.ts";
+import type { Segment } from "./segment.ts";
+import { readBuffer, SegmentReader } from "./segment-reader.ts";
 
 /**
  * Reads durable entries from segments, verifying checksums, and pending entries from the queue.

@@ -1,25 +1,26 @@
-import type { HardState, LogId, LogIndex } from "@d-engine/core";
-import type { LogChange } from "../format/batch-builder.js";
-import { type BatchKind, batchBytes, looksLikeBatch, type Nonce } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES } from "../format/log-format.js";
-import { getSegmentRecord } from "../format/records.js";
-import { dataCorruption } from "../storage-errors.js";
-import { type CheckedBatch, readBatch } from "./batch-reader.js";
-import { type DataRecords, readDataRecords } from "./data-records.js";
-import { logConflict } from "./log-conflict.js";
-import type { LogContext } from "./log-context.js";
-import { LogMap } from "./log-map.js";
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { LogChange } from "../format/batch-builder.ts";
+import { type BatchKind, batchBytes, looksLikeBatch, type Nonce } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES } from "../format/log-format.ts";
+import { getSegmentRecord } from "../format/records.ts";
+import { dataCorruption } from "../storage-errors.ts";
+import { type CheckedBatch, readBatch } from "./batch-reader.ts";
+import { type DataRecords, readDataRecords } from "./data-records.ts";
+import { logConflict } from "./log-conflict.ts";
+import type { LogContext } from "./log-context.ts";
+import { LogMap } from "./log-map.ts";
 import {
   conflictIn,
   hardStateConflict,
   invalidPosition,
   invalidValueIn,
   onlyAppends,
-} from "./log-rules.js";
-import type { StoredBatch } from "./run-decoder.js";
-import { type HeldSegment, Segment } from "./segment.js";
-import type { SegmentHead } from "./segment-heads.js";
-import type { SegmentReader } from "./segment-reader.js";
+} from "./log-rules.ts";
+import type { StoredBatch } from "./run-decoder.ts";
+import { type HeldSegment, Segment } from "./segment.ts";
+import type { SegmentHead } from "./segment-heads.ts";
+import type { SegmentReader } from "./segment-reader.ts";
 
 /** The newest valid batch and its position. */
 export interface NewestBatch {

@@ -1,8 +1,8 @@
-import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
-import type { LogContext } from "./log-context.js";
-import type { LogMap } from "./log-map.js";
-import type { SegmentPool } from "./segment-pool.js";
-import { segmentBytesFor } from "./segment-sizes.js";
+import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "../format/log-format.ts";
+import type { LogContext } from "./log-context.ts";
+import type { LogMap } from "./log-map.ts";
+import type { SegmentPool } from "./segment-pool.ts";
+import { segmentBytesFor } from "./segment-sizes.ts";
 
 /** Computes how much more the log can take, in its segments and on its disk. */
 export class LogRoom {

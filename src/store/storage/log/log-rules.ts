@@ -1,7 +1,8 @@
-import type { HardState, LogId, LogIndex } from "@d-engine/core";
-import type { BatchRun, LogChange } from "../format/batch-builder.js";
-import type { BatchHeader } from "../format/batch-header.js";
-import type { LogMap } from "./log-map.js";
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { BatchRun, LogChange } from "../format/batch-builder.ts";
+import type { BatchHeader } from "../format/batch-header.ts";
+import type { LogMap } from "./log-map.ts";
 
 /**
  * Rules that every log written by a single Raft node obeys. A checksum only proves that a batch is

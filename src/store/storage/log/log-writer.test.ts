@@ -1,7 +1,7 @@
-import type { BatchId, LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntries, commandEntry } from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
+import type { BatchId, LogIndex } from "../../../base/ids.ts";
+import { commandEntries, commandEntry } from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
 
 /** Opens a log and returns functions that count its writes to the first segment. */
 async function arrange() {

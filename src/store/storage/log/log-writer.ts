@@ -1,17 +1,13 @@
-import {
-  EngineError,
-  invariant,
-  isEngineError,
-  type LogIndex,
-  type LogStoreListener,
-  type LogWrite,
-  type Timer,
-} from "@d-engine/core";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import type { BatchAppender } from "./batch-appender.js";
-import type { BatchQueue, FilledBatch } from "./batch-queue.js";
-import type { LogContext } from "./log-context.js";
-import type { SegmentPool } from "./segment-pool.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { LogStoreListener, LogWrite } from "../../../raft/ports/log-store.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import type { BatchAppender } from "./batch-appender.ts";
+import type { BatchQueue, FilledBatch } from "./batch-queue.ts";
+import type { LogContext } from "./log-context.ts";
+import type { SegmentPool } from "./segment-pool.ts";
 
 interface WriterParts {
   readonly context: LogContext;

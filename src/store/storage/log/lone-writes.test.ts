@@ -1,6 +1,6 @@
-import type { BatchId, LogIndex, Term } from "@d-engine/core";
 import { expect, it, vi } from "vitest";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
+import type { BatchId, LogIndex, Term } from "../../../base/ids.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
 
 it("lets a write block only while the node has no peers", async () => {
   const storage = new SimulatedStorage(1);

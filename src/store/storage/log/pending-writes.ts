@@ -1,11 +1,7 @@
-import {
-  type Entry,
-  entryBytes,
-  invariant,
-  type LogId,
-  type LogIndex,
-  type LogWrite,
-} from "@d-engine/core";
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import { type Entry, entryBytes } from "../../../raft/entry.ts";
+import type { LogWrite } from "../../../raft/ports/log-store.ts";
 
 /**
  * Writes that are not yet durable, both in flight and queued, in submission order. If several

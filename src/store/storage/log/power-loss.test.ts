@@ -1,26 +1,30 @@
 import { crc32 } from "node:zlib";
-import type { BatchId, Entry, HardState, LogIndex, LogWrite, Random } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { FileStorage } from "../file-storage.js";
+import type { BatchId, LogIndex } from "../../../base/ids.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { LogWrite } from "../../../raft/ports/log-store.ts";
+import { FileStorage } from "../file-storage.ts";
 import {
   applyWrite,
   lastOf,
   type MemoryLogContent,
   newMemoryLogContent,
-} from "../memory/memory-log-content.js";
-import { nodeSha256 } from "../node/node-sha256.js";
+} from "../memory/memory-log-content.ts";
+import { nodeSha256 } from "../node/node-sha256.ts";
 import {
   commandEntries,
   entryText,
   hardStateOf,
   LogSession,
   openOptions,
-} from "../testing/log-session.js";
-import { ManualClock } from "../testing/manual-clock.js";
-import { randomBytesOf, seededRandom } from "../testing/seeded-random.js";
-import { SimulatedDisk } from "../testing/simulated-disk.js";
-import { settled } from "../testing/simulated-storage.js";
+} from "../testing/log-session.ts";
+import { ManualClock } from "../testing/manual-clock.ts";
+import { randomBytesOf, seededRandom } from "../testing/seeded-random.ts";
+import { SimulatedDisk } from "../testing/simulated-disk.ts";
+import { settled } from "../testing/simulated-storage.ts";
 
 const fixed = { segmentBytes: 8192, batchBytesMax: 2048, spareSegmentsMax: 1 };
 /** Some batches exceed the prepared segment, which is then replaced. */

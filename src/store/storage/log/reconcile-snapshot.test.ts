@@ -1,8 +1,8 @@
-import type { LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntries, commandEntry, entryText, hardStateOf } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
-import { contentOf, createSnapshot, idAt } from "../testing/snapshot-content.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { commandEntries, commandEntry, entryText, hardStateOf } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
+import { contentOf, createSnapshot, idAt } from "../testing/snapshot-content.ts";
 
 /** Creates a storage that crashed after receiving a snapshot but before resetting its log. */
 async function crashedInstall(

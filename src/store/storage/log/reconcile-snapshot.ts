@@ -1,11 +1,12 @@
-import type { HardState, LogId, LogIndex, Term } from "@d-engine/core";
-import { BatchBuilder } from "../format/batch-builder.js";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import { dataCorruption } from "../storage-errors.js";
-import type { BatchAppender } from "./batch-appender.js";
-import { type LogConflict, logConflict } from "./log-conflict.js";
-import type { LogMap } from "./log-map.js";
-import type { SegmentPool } from "./segment-pool.js";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import { BatchBuilder } from "../format/batch-builder.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import { dataCorruption } from "../storage-errors.ts";
+import type { BatchAppender } from "./batch-appender.ts";
+import { type LogConflict, logConflict } from "./log-conflict.ts";
+import type { LogMap } from "./log-map.ts";
+import type { SegmentPool } from "./segment-pool.ts";
 
 /** The newest complete snapshot in a data directory, as log recovery sees it. */
 export interface CoveringSnapshot {

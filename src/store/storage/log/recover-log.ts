@@ -1,16 +1,18 @@
-import { invariant, type LogIndex, type OpenStorageOptions } from "@d-engine/core";
-import { refuseWrongKind } from "../directory/file-kinds.js";
-import { dataCorruption, naming } from "../storage-errors.js";
-import type { LogContext } from "./log-context.js";
-import { findLogFiles } from "./log-files.js";
-import { type BatchCheck, LogReplay, type NewestBatch } from "./log-replay.js";
-import type { HeldSegment, Segment } from "./segment.js";
-import { findUnneeded } from "./segment-heads.js";
-import { segmentName } from "./segment-name.js";
-import { READ_BUFFER_BYTES, readBuffer, SegmentReader } from "./segment-reader.js";
-import { findLaterBatch } from "./segment-scan.js";
-import { isUsableSize } from "./segment-sizes.js";
-import type { Spare } from "./spare-segments.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { OpenStorageOptions } from "../../../raft/ports/storage-engine.ts";
+import { refuseWrongKind } from "../directory/file-kinds.ts";
+import { dataCorruption, naming } from "../storage-errors.ts";
+import type { LogContext } from "./log-context.ts";
+import { findLogFiles } from "./log-files.ts";
+import { type BatchCheck, LogReplay, type NewestBatch } from "./log-replay.ts";
+import type { HeldSegment, Segment } from "./segment.ts";
+import { findUnneeded } from "./segment-heads.ts";
+import { segmentName } from "./segment-name.ts";
+import { READ_BUFFER_BYTES, readBuffer, SegmentReader } from "./segment-reader.ts";
+import { findLaterBatch } from "./segment-scan.ts";
+import { isUsableSize } from "./segment-sizes.ts";
+import type { Spare } from "./spare-segments.ts";
 
 /** The result of recovering a log directory. */
 export interface RecoveredState {

@@ -1,12 +1,12 @@
-import type { LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { tableCrc32 } from "../crc32.js";
-import { parseBatchHeader, sealBatch } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
-import { getSegmentRecord, putSegmentRecord } from "../format/records.js";
-import { batchOffsets } from "../testing/batch-offsets.js";
-import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { tableCrc32 } from "../crc32.ts";
+import { parseBatchHeader, sealBatch } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
+import { getSegmentRecord, putSegmentRecord } from "../format/records.ts";
+import { batchOffsets } from "../testing/batch-offsets.ts";
+import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
 
 const first = "/data/log/0000000000000001.log";
 const second = "/data/log/0000000000000002.log";

@@ -1,11 +1,11 @@
-import type { LogIndex } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { tableCrc32 } from "../crc32.js";
-import { batchBytes, parseBatchHeader, sealBatch } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
-import { batchOffsets } from "../testing/batch-offsets.js";
-import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { tableCrc32 } from "../crc32.ts";
+import { batchBytes, parseBatchHeader, sealBatch } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
+import { batchOffsets } from "../testing/batch-offsets.ts";
+import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
 
 const first = "/data/log/0000000000000001.log";
 

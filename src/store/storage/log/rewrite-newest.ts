@@ -1,10 +1,11 @@
-import { invariant, type LogIndex } from "@d-engine/core";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import { dataCorruption, naming } from "../storage-errors.js";
-import { BatchAppender } from "./batch-appender.js";
-import type { LogContext } from "./log-context.js";
-import type { LogMap } from "./log-map.js";
-import type { RecoveredState } from "./recover-log.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import { dataCorruption, naming } from "../storage-errors.ts";
+import { BatchAppender } from "./batch-appender.ts";
+import type { LogContext } from "./log-context.ts";
+import type { LogMap } from "./log-map.ts";
+import type { RecoveredState } from "./recover-log.ts";
 
 /**
  * Makes the tail of a recovered log durable and unambiguous before anything relies on it.

@@ -1,14 +1,12 @@
-import {
-  CodecError,
-  decodeEntry,
-  plainEntry,
-  type Slab,
-  UnknownChangeError,
-} from "@d-engine/codec";
-import { EngineError, type Entry } from "@d-engine/core";
-import { getUint32 } from "../format/little-endian.js";
-import { ENTRY_LENGTH_BYTES, getRunHead, RUN_HEAD_BYTES } from "../format/records.js";
-import { dataCorruption } from "../storage-errors.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import { CodecError, UnknownChangeError } from "../../../wire/codec/codec-error.ts";
+import { decodeEntry } from "../../../wire/codec/entry-decoder.ts";
+import { plainEntry } from "../../../wire/codec/plain-entry.ts";
+import type { Slab } from "../../../wire/codec/slab.ts";
+import { getUint32 } from "../format/little-endian.ts";
+import { ENTRY_LENGTH_BYTES, getRunHead, RUN_HEAD_BYTES } from "../format/records.ts";
+import { dataCorruption } from "../storage-errors.ts";
 
 /** A batch with valid checksums, and where it was read. */
 export interface StoredBatch {

@@ -1,4 +1,4 @@
-import type { LogIndex } from "@d-engine/core";
+import type { LogIndex } from "../../../base/ids.ts";
 
 /** The position of a run of entries within its segment. */
 export interface RunPlace {

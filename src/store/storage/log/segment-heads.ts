@@ -1,11 +1,11 @@
-import type { LogIndex } from "@d-engine/core";
-import type { BatchHeader } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
-import { getSegmentRecord, type SegmentRecord } from "../format/records.js";
-import { readBatch } from "./batch-reader.js";
-import type { LogContext } from "./log-context.js";
-import type { HeldSegment } from "./segment.js";
-import { SegmentReader } from "./segment-reader.js";
+import type { LogIndex } from "../../../base/ids.ts";
+import type { BatchHeader } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
+import { getSegmentRecord, type SegmentRecord } from "../format/records.ts";
+import { readBatch } from "./batch-reader.ts";
+import type { LogContext } from "./log-context.ts";
+import type { HeldSegment } from "./segment.ts";
+import { SegmentReader } from "./segment-reader.ts";
 
 /** The contents of a segment's first sector. */
 export interface SegmentHead {

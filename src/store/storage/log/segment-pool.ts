@@ -1,18 +1,19 @@
-import { EngineError, type Timer } from "@d-engine/core";
-import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { SEGMENT_OVERHEAD_BYTES } from "../format/log-format.ts";
 import {
   isMissing,
   isNoSpace,
   isResourceShortage,
   naming,
   storageError,
-} from "../storage-errors.js";
-import type { LogContext } from "./log-context.js";
-import type { HeldSegment } from "./segment.js";
-import { PREPARE_NAME, segmentName } from "./segment-name.js";
-import { segmentBytesFor } from "./segment-sizes.js";
-import { ifExists, type Spare, SpareSegments } from "./spare-segments.js";
-import { zeroFill } from "./zero-fill.js";
+} from "../storage-errors.ts";
+import type { LogContext } from "./log-context.ts";
+import type { HeldSegment } from "./segment.ts";
+import { PREPARE_NAME, segmentName } from "./segment-name.ts";
+import { segmentBytesFor } from "./segment-sizes.ts";
+import { ifExists, type Spare, SpareSegments } from "./spare-segments.ts";
+import { zeroFill } from "./zero-fill.ts";
 
 /** Receives events about the supply of segments. */
 export interface SegmentPoolListener {

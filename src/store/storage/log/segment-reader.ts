@@ -1,6 +1,6 @@
-import type { FileHandle } from "../file-system.js";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import { naming } from "../storage-errors.js";
+import type { FileHandle } from "../file-system.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import { naming } from "../storage-errors.ts";
 
 /** Reads a file sequentially through a reused buffer. Each `load` invalidates earlier views. */
 export class SegmentReader {

@@ -1,12 +1,12 @@
-import type { Crc32 } from "../crc32.js";
+import type { Crc32 } from "../crc32.ts";
 import {
   type BatchHeader,
   type Nonce,
   nextCandidate,
   parseBatchHeader,
-} from "../format/batch-header.js";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import type { SegmentReader } from "./segment-reader.js";
+} from "../format/batch-header.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import type { SegmentReader } from "./segment-reader.ts";
 
 /** A valid header found by a scan. */
 export interface FoundBatch {

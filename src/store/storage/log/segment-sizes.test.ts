@@ -1,8 +1,8 @@
-import type { LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntries, commandEntry, type LogSession } from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
-import { isGrowingSize } from "./segment-sizes.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { commandEntries, commandEntry, type LogSession } from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
+import { isGrowingSize } from "./segment-sizes.ts";
 
 const KIB = 1024;
 const tuning = { segmentBytesMin: 8 * KIB, segmentBytes: 64 * KIB, batchBytesMax: 64 * KIB };

@@ -1,5 +1,5 @@
-import { padToSector, SEGMENT_OVERHEAD_BYTES } from "../format/log-format.js";
-import type { LogContext } from "./log-context.js";
+import { padToSector, SEGMENT_OVERHEAD_BYTES } from "../format/log-format.ts";
+import type { LogContext } from "./log-context.ts";
 
 /**
  * Segments start small and double with the log, up to `segmentBytes`. Each segment records its own

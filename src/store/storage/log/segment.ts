@@ -1,8 +1,8 @@
-import type { LogId } from "@d-engine/core";
-import type { FileHandle } from "../file-system.js";
-import type { Nonce } from "../format/batch-header.js";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import { RunTable } from "./run-table.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { FileHandle } from "../file-system.ts";
+import type { Nonce } from "../format/batch-header.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import { RunTable } from "./run-table.ts";
 
 /** A segment file that is prepared, synced and named, but has no batches yet. */
 export interface HeldSegment {

@@ -1,9 +1,9 @@
-import type { LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
-import { CrashPoint } from "../testing/crash-points.js";
-import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
+import { CrashPoint } from "../testing/crash-points.ts";
+import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
 
 const KIB = 1024;
 const tuning = { segmentBytesMin: 4 * KIB, segmentBytes: 32 * KIB, batchBytesMax: 8 * KIB };

@@ -1,8 +1,8 @@
-import { errnoOf, naming } from "../storage-errors.js";
-import type { LogContext } from "./log-context.js";
-import type { HeldSegment } from "./segment.js";
-import { spareName } from "./segment-name.js";
-import { isUsableSize } from "./segment-sizes.js";
+import { errnoOf, naming } from "../storage-errors.ts";
+import type { LogContext } from "./log-context.ts";
+import type { HeldSegment } from "./segment.ts";
+import { spareName } from "./segment-name.ts";
+import { isUsableSize } from "./segment-sizes.ts";
 
 /** A purged segment file. Its contents are arbitrary. */
 export interface Spare {

@@ -1,4 +1,5 @@
-import { invariant, LOG_ORIGIN, type LogId, type LogIndex, type Term } from "@d-engine/core";
+import { LOG_ORIGIN, type LogId, type LogIndex, type Term } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
 
 /**
  * Tracks the term of every index from `base` on, by storing the first position of each term.

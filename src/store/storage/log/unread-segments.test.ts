@@ -1,11 +1,11 @@
-import type { LogIndex, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { tableCrc32 } from "../crc32.js";
-import { parseBatchHeader, sealBatch } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES } from "../format/log-format.js";
-import { getSegmentRecord, putSegmentRecord } from "../format/records.js";
-import { commandEntries, entryText, hardStateOf } from "../testing/log-session.js";
-import { SimulatedStorage, settled } from "../testing/simulated-storage.js";
+import type { LogIndex, Term } from "../../../base/ids.ts";
+import { tableCrc32 } from "../crc32.ts";
+import { parseBatchHeader, sealBatch } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES } from "../format/log-format.ts";
+import { getSegmentRecord, putSegmentRecord } from "../format/records.ts";
+import { commandEntries, entryText, hardStateOf } from "../testing/log-session.ts";
+import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
 
 const second = "/data/log/0000000000000002.log";
 

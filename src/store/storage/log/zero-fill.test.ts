@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { FileSystem } from "../file-system.js";
-import { zeroFill } from "./zero-fill.js";
+import type { FileSystem } from "../file-system.ts";
+import { zeroFill } from "./zero-fill.ts";
 
 const kibibyte = 1024;
 

@@ -1,4 +1,4 @@
-import type { FileSystem } from "../file-system.js";
+import type { FileSystem } from "../file-system.ts";
 
 interface FillOptions {
   readonly bytes: number;

@@ -1,14 +1,8 @@
-import {
-  type Entry,
-  entryBytes,
-  type HardState,
-  LOG_ORIGIN,
-  type LogId,
-  type LogIndex,
-  type LogWrite,
-  type Term,
-} from "@d-engine/core";
-import { isInLog, refuseGap, withTerm } from "../log/reconcile-snapshot.js";
+import { LOG_ORIGIN, type LogId, type LogIndex, type Term } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import { type Entry, entryBytes } from "../../../raft/entry.ts";
+import type { LogWrite } from "../../../raft/ports/log-store.ts";
+import { isInLog, refuseGap, withTerm } from "../log/reconcile-snapshot.ts";
 
 /** A log stored as an array: the simple counterpart of the on-disk log. */
 export interface MemoryLogContent {

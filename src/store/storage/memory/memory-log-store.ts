@@ -1,17 +1,15 @@
-import {
-  type Clock,
-  EngineError,
-  type Entry,
-  entryBytes,
-  invariant,
-  type LogId,
-  type LogIndex,
-  type LogStore,
-  type LogStoreListener,
-  type LogWrite,
-  type RecoveredLog,
-} from "@d-engine/core";
-import { PendingWrites } from "../log/pending-writes.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogId, LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import { type Entry, entryBytes } from "../../../raft/entry.ts";
+import type {
+  LogStore,
+  LogStoreListener,
+  LogWrite,
+  RecoveredLog,
+} from "../../../raft/ports/log-store.ts";
+import { PendingWrites } from "../log/pending-writes.ts";
 import {
   applyWrite,
   lastOf,
@@ -19,7 +17,7 @@ import {
   purgeContent,
   purgePointOf,
   termRunsOf,
-} from "./memory-log-content.js";
+} from "./memory-log-content.ts";
 
 /** The log of a `MemoryStorage`. Persists queued writes together in a later event-loop task. */
 export class MemoryLogStore implements LogStore {

@@ -1,20 +1,20 @@
-import {
-  EngineError,
-  type LogId,
-  type SnapshotFile,
-  type SnapshotLabel,
-  type SnapshotStore,
-  type SnapshotWriter,
-} from "@d-engine/core";
-import { type NewSha256, sameBytes } from "../sha256.js";
-import { sameLabel } from "../snapshots/same-label.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type {
+  SnapshotFile,
+  SnapshotStore,
+  SnapshotWriter,
+} from "../../../raft/ports/snapshot-store.ts";
+import { type NewSha256, sameBytes } from "../sha256.ts";
+import { sameLabel } from "../snapshots/same-label.ts";
 import {
   beyondLabel,
   notRetained,
   storeClosed,
   transferCorruption,
   writerEnded,
-} from "../snapshots/snapshot-errors.js";
+} from "../snapshots/snapshot-errors.ts";
 
 interface StoredSnapshot {
   readonly label: SnapshotLabel;

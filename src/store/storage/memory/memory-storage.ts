@@ -1,26 +1,26 @@
-import {
-  type Clock,
-  EngineError,
-  invariant,
-  type NodeIdentity,
-  type OpenedStorage,
-  type OpenStorageOptions,
-  type StorageEngine,
-} from "@d-engine/core";
-import { nodeClock } from "../node/node-clock.js";
-import { nodeSha256 } from "../node/node-sha256.js";
-import type { NewSha256 } from "../sha256.js";
+import { EngineError } from "../../../base/errors.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type {
+  NodeIdentity,
+  OpenedStorage,
+  OpenStorageOptions,
+  StorageEngine,
+} from "../../../raft/ports/storage-engine.ts";
+import { nodeClock } from "../node/node-clock.ts";
+import { nodeSha256 } from "../node/node-sha256.ts";
+import type { NewSha256 } from "../sha256.ts";
 import {
   type MemoryLogContent,
   newMemoryLogContent,
   reconcileContent,
-} from "./memory-log-content.js";
-import { MemoryLogStore } from "./memory-log-store.js";
+} from "./memory-log-content.ts";
+import { MemoryLogStore } from "./memory-log-store.ts";
 import {
   type MemorySnapshotContent,
   MemorySnapshotStore,
   newMemorySnapshotContent,
-} from "./memory-snapshot-store.js";
+} from "./memory-snapshot-store.ts";
 
 /** Options for `MemoryStorage`. */
 export interface MemoryStorageOptions {

@@ -1,5 +1,5 @@
-import { isEngineError } from "@d-engine/core";
-import { errnoOf } from "../storage-errors.js";
+import { isEngineError } from "../../../base/errors.ts";
+import { errnoOf } from "../storage-errors.ts";
 
 const tasks = new Set<() => void>();
 

@@ -1,6 +1,6 @@
 import { lchownSync } from "node:fs";
-import { filesSync } from "@d-engine/platform/internal";
-import { bestEffort } from "./at-exit.js";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { bestEffort } from "./at-exit.ts";
 
 export interface DataOwner {
   readonly uid: number;

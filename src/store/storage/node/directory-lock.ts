@@ -1,17 +1,17 @@
-import { sleep } from "@d-engine/core";
-import type { KernelLock } from "@d-engine/platform";
-import type { Held } from "../file-system.js";
-import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.js";
-import { isCopied, readRecords, recordFor } from "./holder-record.js";
-import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
-import { findRemoteHolder, heldBy, judgeContender } from "./lock-contender.js";
-import { isOnLocalDisk, LockHeartbeat } from "./lock-heartbeat.js";
-import { askOwner } from "./lock-inquiry.js";
-import { socketBehind } from "./lock-pointer.js";
-import { LockSocket, listContenders } from "./lock-socket.js";
-import { unfinishedSocket } from "./named-socket.js";
-import { isDead } from "./probe-socket.js";
-import { type Machine, thisMachine } from "./this-machine.js";
+import { sleep } from "../../../base/timing/sleep.ts";
+import type { KernelLock } from "../../../platform/platform.ts";
+import type { Held } from "../file-system.ts";
+import { HeldLock, HOST_SOCKET_NAME } from "./held-lock.ts";
+import { isCopied, readRecords, recordFor } from "./holder-record.ts";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.ts";
+import { findRemoteHolder, heldBy, judgeContender } from "./lock-contender.ts";
+import { isOnLocalDisk, LockHeartbeat } from "./lock-heartbeat.ts";
+import { askOwner } from "./lock-inquiry.ts";
+import { socketBehind } from "./lock-pointer.ts";
+import { LockSocket, listContenders } from "./lock-socket.ts";
+import { unfinishedSocket } from "./named-socket.ts";
+import { isDead } from "./probe-socket.ts";
+import { type Machine, thisMachine } from "./this-machine.ts";
 
 interface Locked {
   readonly kind: "locked";

@@ -1,15 +1,18 @@
-import { EngineError, isEngineError, type Logger, type Timer } from "@d-engine/core";
-import { filesSync, keepFileThread } from "@d-engine/platform/internal";
-import { LOCK_NAME } from "../directory/data-directory.js";
-import { IDENTITY_NAME } from "../directory/identity-file.js";
-import type { DirectoryLock, WatchedStore } from "../file-system.js";
-import { atExit } from "./at-exit.js";
-import { type HeldLock, removeHolderSync } from "./held-lock.js";
-import { ensureLegacyHolder, updateLegacyHolder } from "./legacy-holder.js";
-import { nodeClock } from "./node-clock.js";
-import { lostError, type PinnedDirectory } from "./pinned-directory.js";
-import type { PinnedFileSystem } from "./pinned-file-system.js";
-import { PinnedStore } from "./pinned-store.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import type { Logger } from "../../../base/ports/logger.ts";
+import { keepFileThread } from "../../../platform/threads/file-calls.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { LOCK_NAME } from "../directory/data-directory.ts";
+import { IDENTITY_NAME } from "../directory/identity-file.ts";
+import type { DirectoryLock, WatchedStore } from "../file-system.ts";
+import { atExit } from "./at-exit.ts";
+import { type HeldLock, removeHolderSync } from "./held-lock.ts";
+import { ensureLegacyHolder, updateLegacyHolder } from "./legacy-holder.ts";
+import { nodeClock } from "./node-clock.ts";
+import { lostError, type PinnedDirectory } from "./pinned-directory.ts";
+import type { PinnedFileSystem } from "./pinned-file-system.ts";
+import { PinnedStore } from "./pinned-store.ts";
 
 /**
  * The check interval: half of the two seconds within which an engine must stop after its directory

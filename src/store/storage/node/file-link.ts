@@ -1,7 +1,7 @@
 import { type BigIntStats, fstatSync, readlinkSync } from "node:fs";
-import { thisPlatform } from "@d-engine/platform";
-import { filesSync } from "@d-engine/platform/internal";
-import { errnoOf, isMissing } from "../storage-errors.js";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { errnoOf, isMissing } from "../storage-errors.ts";
 
 /** Describes why an open file is no longer at its path. */
 export type LinkBreak =

@@ -1,14 +1,14 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
-import type { KernelLock } from "@d-engine/platform";
-import { filesSync } from "@d-engine/platform/internal";
-import type { DirectoryLock } from "../file-system.js";
-import { HOLDER_NAME } from "./holder-record.js";
-import type { LocalSystem } from "./local-system.js";
-import type { LockHeartbeat } from "./lock-heartbeat.js";
-import { askOwner } from "./lock-inquiry.js";
-import { removeSocketSync, socketBehind } from "./lock-pointer.js";
-import { type LockSocket, listContenders } from "./lock-socket.js";
+import type { KernelLock } from "../../../platform/platform.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import type { DirectoryLock } from "../file-system.ts";
+import { HOLDER_NAME } from "./holder-record.ts";
+import type { LocalSystem } from "./local-system.ts";
+import type { LockHeartbeat } from "./lock-heartbeat.ts";
+import { askOwner } from "./lock-inquiry.ts";
+import { removeSocketSync, socketBehind } from "./lock-pointer.ts";
+import { type LockSocket, listContenders } from "./lock-socket.ts";
 
 /** The socket in the lock directory on which the lock holder serves guest processes. */
 export const HOST_SOCKET_NAME = "node";

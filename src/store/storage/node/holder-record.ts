@@ -1,7 +1,7 @@
-import type { SmallFile } from "@d-engine/platform/internal";
-import { errnoOf } from "../storage-errors.js";
-import { type LocalSystem, openSmall } from "./local-system.js";
-import type { Machine } from "./this-machine.js";
+import type { SmallFile } from "../../../platform/threads/files.ts";
+import { errnoOf } from "../storage-errors.ts";
+import { type LocalSystem, openSmall } from "./local-system.ts";
+import type { Machine } from "./this-machine.ts";
 
 /*
  * The holder of a directory lock describes itself in `lock/holder`, one line of JSON that it

@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { LOCK_NAME } from "../directory/data-directory.js";
-import { bestEffort } from "./at-exit.js";
-import { HOLDER_NAME, LEGACY_HOLDER_NAME, parseRecord } from "./holder-record.js";
-import type { PinnedDirectory } from "./pinned-directory.js";
-import { replaceFileSync } from "./replace-file.js";
+import { LOCK_NAME } from "../directory/data-directory.ts";
+import { bestEffort } from "./at-exit.ts";
+import { HOLDER_NAME, LEGACY_HOLDER_NAME, parseRecord } from "./holder-record.ts";
+import type { PinnedDirectory } from "./pinned-directory.ts";
+import { replaceFileSync } from "./replace-file.ts";
 
 /*
  * Version 0.2.0 finds the host process through `lock/holder.json`, and with `mayHost: false` does

@@ -1,11 +1,12 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs/promises";
 import type * as net from "node:net";
-import type { Clock } from "@d-engine/core";
-import { type Platform, platformNamed, thisPlatform } from "@d-engine/platform";
-import { files, type SmallFile } from "@d-engine/platform/internal";
-import { errnoOf } from "../storage-errors.js";
-import { nodeClock } from "./node-clock.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { Platform } from "../../../platform/platform.ts";
+import { platformNamed, thisPlatform } from "../../../platform/this-platform.ts";
+import { files, type SmallFile } from "../../../platform/threads/files.ts";
+import { errnoOf } from "../storage-errors.ts";
+import { nodeClock } from "./node-clock.ts";
 
 /**
  * Files, sockets, time and randomness for a process that shares a directory with others. Production

@@ -1,6 +1,6 @@
 import { uptime } from "node:os";
-import type { Held } from "../file-system.js";
-import { isMissing } from "../storage-errors.js";
+import type { Held } from "../file-system.ts";
+import { isMissing } from "../storage-errors.ts";
 import {
   type HolderRecord,
   isCopied,
@@ -8,12 +8,12 @@ import {
   lastSignOfLifeMs,
   readRecords,
   recordFor,
-} from "./holder-record.js";
-import { type LocalSystem, platformOf, processExists } from "./local-system.js";
-import { awaitHeartbeat, heartbeatTimeoutMs } from "./lock-heartbeat.js";
-import { askOwner } from "./lock-inquiry.js";
-import { removeSocket, socketBehind } from "./lock-pointer.js";
-import type { Machine } from "./this-machine.js";
+} from "./holder-record.ts";
+import { type LocalSystem, platformOf, processExists } from "./local-system.ts";
+import { awaitHeartbeat, heartbeatTimeoutMs } from "./lock-heartbeat.ts";
+import { askOwner } from "./lock-inquiry.ts";
+import { removeSocket, socketBehind } from "./lock-pointer.ts";
+import type { Machine } from "./this-machine.ts";
 
 /** One attempt to take a lock, by a process that has published its own socket. */
 export interface Contest {

@@ -1,11 +1,11 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { VirtualClock } from "../../../node/src/driver/testing/virtual-clock.js";
-import { readRecords } from "./holder-record.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
-import { findRemoteHolder } from "./lock-contender.js";
-import { LockHeartbeat } from "./lock-heartbeat.js";
+import { VirtualClock } from "../../../member/node/driver/testing/virtual-clock.ts";
+import { readRecords } from "./holder-record.ts";
+import { type LocalSystem, localSystem } from "./local-system.ts";
+import { findRemoteHolder } from "./lock-contender.ts";
+import { LockHeartbeat } from "./lock-heartbeat.ts";
 
 /** File calls that finish at once, so that a virtual clock can drive them. */
 const files = Object.fromEntries(

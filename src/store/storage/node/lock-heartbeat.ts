@@ -1,12 +1,13 @@
 import { statfsSync, utimesSync } from "node:fs";
 import { basename } from "node:path";
-import { sleep, type Timer } from "@d-engine/core";
-import { isNoSpace } from "../storage-errors.js";
-import { bestEffort } from "./at-exit.js";
-import { HOLDER_NAME, type HolderFields, type HolderRecord, readRecords } from "./holder-record.js";
-import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
-import { listContenders } from "./lock-socket.js";
-import type { Machine } from "./this-machine.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { isNoSpace } from "../storage-errors.ts";
+import { bestEffort } from "./at-exit.ts";
+import { HOLDER_NAME, type HolderFields, type HolderRecord, readRecords } from "./holder-record.ts";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.ts";
+import { listContenders } from "./lock-socket.ts";
+import type { Machine } from "./this-machine.ts";
 
 const beatMs = 2_000;
 /**

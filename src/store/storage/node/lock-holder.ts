@@ -1,21 +1,21 @@
 import type { Socket } from "node:net";
-import { sleep } from "@d-engine/core";
-import { errnoOf } from "../storage-errors.js";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { errnoOf } from "../storage-errors.ts";
 import {
   type HolderRecord,
   isCopied,
   isFromMachine,
   lastSignOfLifeMs,
   readRecords,
-} from "./holder-record.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
-import { isOnLocalDisk } from "./lock-heartbeat.js";
-import { askOwner } from "./lock-inquiry.js";
-import { socketBehind } from "./lock-pointer.js";
-import { listContenders } from "./lock-socket.js";
-import { isDead, isSocketMissing, probeSocket } from "./probe-socket.js";
-import { isRefusal, talkTo } from "./socket-path.js";
-import { thisMachine } from "./this-machine.js";
+} from "./holder-record.ts";
+import { type LocalSystem, localSystem } from "./local-system.ts";
+import { isOnLocalDisk } from "./lock-heartbeat.ts";
+import { askOwner } from "./lock-inquiry.ts";
+import { socketBehind } from "./lock-pointer.ts";
+import { listContenders } from "./lock-socket.ts";
+import { isDead, isSocketMissing, probeSocket } from "./probe-socket.ts";
+import { isRefusal, talkTo } from "./socket-path.ts";
+import { thisMachine } from "./this-machine.ts";
 
 /** The process that has a data directory open, according to its own record. */
 export interface LockHolder {

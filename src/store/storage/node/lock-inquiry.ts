@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
-import { sleep } from "@d-engine/core";
-import { errnoOf, isResourceShortage } from "../storage-errors.js";
-import type { LocalSystem } from "./local-system.js";
-import { isRefusal, talkTo } from "./socket-path.js";
+import { sleep } from "../../../base/timing/sleep.ts";
+import { errnoOf, isResourceShortage } from "../storage-errors.ts";
+import type { LocalSystem } from "./local-system.ts";
+import { isRefusal, talkTo } from "./socket-path.ts";
 
 /** The state of a lock socket's owner. */
 export type OwnerStatus =

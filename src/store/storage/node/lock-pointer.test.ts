@@ -2,9 +2,9 @@ import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { isWindows } from "../../../../tools/checks/platforms/skips.js";
-import { listenElsewhere } from "./lock-pointer.js";
-import { fitsSocket } from "./socket-path.js";
+import { isWindows } from "../../../../tools/checks/platforms/skips.ts";
+import { listenElsewhere } from "./lock-pointer.ts";
+import { fitsSocket } from "./socket-path.ts";
 
 it("limits socket paths to 103 bytes, as macOS does", ({ skip }) => {
   skip(isWindows, "a socket file on Windows may have any path");

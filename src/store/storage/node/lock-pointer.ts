@@ -1,11 +1,11 @@
 import { readFileSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import * as path from "node:path";
-import { EngineError } from "@d-engine/core";
-import { filesSync } from "@d-engine/platform/internal";
-import { errnoOf } from "../storage-errors.js";
-import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
-import { fitsSocket } from "./socket-path.js";
+import { EngineError } from "../../../base/errors.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { errnoOf } from "../storage-errors.ts";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.ts";
+import { fitsSocket } from "./socket-path.ts";
 
 /*
  * Some directories cannot hold a Unix socket: those on exFAT, under /mnt/c in WSL, in Windows and

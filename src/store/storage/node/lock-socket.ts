@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
-import { type LocalSystem, localSystem } from "./local-system.js";
-import { NamedSocket, type SocketOptions } from "./named-socket.js";
+import { type LocalSystem, localSystem } from "./local-system.ts";
+import { NamedSocket, type SocketOptions } from "./named-socket.ts";
 
 /*
  * A lock socket sends these lines:

@@ -1,7 +1,7 @@
-import { files } from "@d-engine/platform/internal";
-import { DATA_FOLDERS, LOG_NAME } from "../directory/data-directory.js";
-import { parseSegmentName } from "../log/segment-name.js";
-import { isMissing, naming } from "../storage-errors.js";
+import { files } from "../../../platform/threads/files.ts";
+import { DATA_FOLDERS, LOG_NAME } from "../directory/data-directory.ts";
+import { parseSegmentName } from "../log/segment-name.ts";
+import { isMissing, naming } from "../storage-errors.ts";
 
 /** The disk space that a data directory takes, by the kind of file. */
 export interface FileBytes {

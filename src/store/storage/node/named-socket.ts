@@ -1,8 +1,8 @@
 import type { Server } from "node:net";
-import { errnoOf, isMissing, isResourceShortage } from "../storage-errors.js";
-import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
-import { listenElsewhere, type SocketElsewhere } from "./lock-pointer.js";
-import { isShortEnough, withSocketPath } from "./socket-path.js";
+import { errnoOf, isMissing, isResourceShortage } from "../storage-errors.ts";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.ts";
+import { listenElsewhere, type SocketElsewhere } from "./lock-pointer.ts";
+import { isShortEnough, withSocketPath } from "./socket-path.ts";
 
 /**
  * Suffix of a socket that is not yet published. Sockets with this suffix that a crash leaves behind

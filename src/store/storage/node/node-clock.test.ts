@@ -1,8 +1,8 @@
-import { realTime } from "@d-engine/core";
 import { createClock } from "@sinonjs/fake-timers";
 import { afterEach, expect, test, vi } from "vitest";
-import { systemClock } from "../../../client/src/api/system-clock.js";
-import { nodeClock } from "./node-clock.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { systemClock } from "../../../client/api/system-clock.ts";
+import { nodeClock } from "./node-clock.ts";
 
 const dayMs = 86_400_000;
 

@@ -1,4 +1,6 @@
-import { type Clock, realTime, startLongTimer, type Timer } from "@d-engine/core";
+import { startLongTimer } from "../../../base/long-timer.ts";
+import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
 
 /** The real clock of this process. Its timers do not keep the process alive. */
 export const nodeClock: Clock = {

@@ -3,13 +3,14 @@ import { constants, readdirSync, readFileSync, statSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import * as os from "node:os";
 import * as path from "node:path";
-import { descriptors, fileThreads } from "@d-engine/platform/internal";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { isWindows } from "../../../../tools/checks/platforms/skips.js";
-import type { FileSystem } from "../file-system.js";
-import { seededRandom } from "../testing/seeded-random.js";
-import { SimulatedDisk } from "../testing/simulated-disk.js";
-import { nodeFileSystem } from "./node-file-system.js";
+import { isWindows } from "../../../../tools/checks/platforms/skips.ts";
+import { fileThreads } from "../../../platform/threads/file-calls.ts";
+import { descriptors } from "../../../platform/threads/files.ts";
+import type { FileSystem } from "../file-system.ts";
+import { seededRandom } from "../testing/seeded-random.ts";
+import { SimulatedDisk } from "../testing/simulated-disk.ts";
+import { nodeFileSystem } from "./node-file-system.ts";
 
 interface Place {
   readonly fileSystem: FileSystem;

@@ -1,23 +1,20 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
-import { thisPlatform } from "@d-engine/platform";
-import {
-  DiskSpeed,
-  descriptors,
-  files,
-  type Priority,
-  refuseGarbledPath,
-  writeLone,
-} from "@d-engine/platform/internal";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import type { Priority } from "../../../platform/threads/call-thread.ts";
+import { DiskSpeed } from "../../../platform/threads/disk-speed.ts";
+import { writeLone } from "../../../platform/threads/file-calls.ts";
+import { descriptors, files } from "../../../platform/threads/files.ts";
+import { refuseGarbledPath } from "../../../platform/user-files/typed-path.ts";
 import type {
   BlockingFile,
   FileHandle,
   FileStatus,
   FileSystem,
   OpenFileOptions,
-} from "../file-system.js";
-import { errnoOf } from "../storage-errors.js";
-import { lockDirectory } from "./directory-lock.js";
+} from "../file-system.ts";
+import { errnoOf } from "../storage-errors.ts";
+import { lockDirectory } from "./directory-lock.ts";
 
 /** The real file system. It is stateless, so one instance serves the whole process. */
 export const nodeFileSystem: FileSystem = {

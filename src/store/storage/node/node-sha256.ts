@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { Sha256 } from "../sha256.js";
+import type { Sha256 } from "../sha256.ts";
 
 /** SHA-256 from `node:crypto`. */
 export function nodeSha256(): Sha256 {

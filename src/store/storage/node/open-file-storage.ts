@@ -1,18 +1,19 @@
 import { randomBytes } from "node:crypto";
 import * as path from "node:path";
 import { crc32 } from "node:zlib";
-import type { Clock, OpenedStorage, OpenStorageOptions } from "@d-engine/core";
-import { fillDirectory, fillIfEmpty } from "../directory/fill-directory.js";
-import { FileStorage } from "../file-storage.js";
-import type { FileSystem } from "../file-system.js";
-import { ScratchPages } from "../pages/scratch-pages.js";
-import { DirectoryRepair } from "../repair/directory-repair.js";
-import { SYNC_BYTES } from "../snapshots/snapshot-context.js";
-import type { FileStorageOptions, FileStorageTuning } from "../storage-options.js";
-import { nodeClock } from "./node-clock.js";
-import { nodeFileSystem } from "./node-file-system.js";
-import { nodeSha256 } from "./node-sha256.js";
-import { OwnedDirectory } from "./owned-directory.js";
+import type { Clock } from "../../../base/ports/clock.ts";
+import type { OpenedStorage, OpenStorageOptions } from "../../../raft/ports/storage-engine.ts";
+import { fillDirectory, fillIfEmpty } from "../directory/fill-directory.ts";
+import { FileStorage } from "../file-storage.ts";
+import type { FileSystem } from "../file-system.ts";
+import { ScratchPages } from "../pages/scratch-pages.ts";
+import { DirectoryRepair } from "../repair/directory-repair.ts";
+import { SYNC_BYTES } from "../snapshots/snapshot-context.ts";
+import type { FileStorageOptions, FileStorageTuning } from "../storage-options.ts";
+import { nodeClock } from "./node-clock.ts";
+import { nodeFileSystem } from "./node-file-system.ts";
+import { nodeSha256 } from "./node-sha256.ts";
+import { OwnedDirectory } from "./owned-directory.ts";
 
 /** Options for `nodeFileStorage` and `openFileStorage`. */
 export interface NodeFileStorageOptions extends FileStorageTuning {

@@ -1,12 +1,12 @@
 import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { commandEntries, LogSession, openOptions } from "../testing/log-session.js";
-import { awaitHolderExit } from "./lock-holder.js";
-import { nodeFileStorage } from "./open-file-storage.js";
-import { type DirectoryClaim, OwnedDirectory } from "./owned-directory.js";
+import { EngineError } from "../../../base/errors.ts";
+import { commandEntries, LogSession, openOptions } from "../testing/log-session.ts";
+import { awaitHolderExit } from "./lock-holder.ts";
+import { nodeFileStorage } from "./open-file-storage.ts";
+import { type DirectoryClaim, OwnedDirectory } from "./owned-directory.ts";
 
 const lost = { code: "DATA_DIR_LOST" };
 

@@ -1,15 +1,16 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { EngineError, isEngineError, type Logger, silentLogger } from "@d-engine/core";
-import { LOCK_NAME, lockedError } from "../directory/data-directory.js";
-import type { FileSystem, LockOutcome } from "../file-system.js";
-import { giveTo, ownerBesidesRoot } from "./data-owner.js";
-import { findHolder, lockDirectory } from "./directory-lock.js";
-import { DirectoryMonitor } from "./directory-monitor.js";
-import { type LocalSystem, localSystem } from "./local-system.js";
-import { freeBytes, nodeFileSystem, openBlocking } from "./node-file-system.js";
-import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.js";
-import { PinnedFileSystem } from "./pinned-file-system.js";
+import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { type Logger, silentLogger } from "../../../base/ports/logger.ts";
+import { LOCK_NAME, lockedError } from "../directory/data-directory.ts";
+import type { FileSystem, LockOutcome } from "../file-system.ts";
+import { giveTo, ownerBesidesRoot } from "./data-owner.ts";
+import { findHolder, lockDirectory } from "./directory-lock.ts";
+import { DirectoryMonitor } from "./directory-monitor.ts";
+import { type LocalSystem, localSystem } from "./local-system.ts";
+import { freeBytes, nodeFileSystem, openBlocking } from "./node-file-system.ts";
+import { type DirectoryRef, PinnedDirectory } from "./pinned-directory.ts";
+import { PinnedFileSystem } from "./pinned-file-system.ts";
 
 /** Options for how an engine claims its data directory. */
 export interface DirectoryClaim {

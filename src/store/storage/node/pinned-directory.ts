@@ -1,14 +1,15 @@
 import { closeSync } from "node:fs";
 import { sep } from "node:path";
-import { EngineError } from "@d-engine/core";
-import { type KernelLock, thisPlatform } from "@d-engine/platform";
-import { descriptors, files } from "@d-engine/platform/internal";
-import { LOCK_NAME } from "../directory/data-directory.js";
-import { IDENTITY_NAME } from "../directory/identity-file.js";
-import { isMissing } from "../storage-errors.js";
-import { type DataOwner, giveTo, ownerBesidesRoot } from "./data-owner.js";
-import { FileLink, type LinkBreak } from "./file-link.js";
-import { type LocalSystem, localSystem, type PinnedPaths } from "./local-system.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { KernelLock } from "../../../platform/platform.ts";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { descriptors, files } from "../../../platform/threads/files.ts";
+import { LOCK_NAME } from "../directory/data-directory.ts";
+import { IDENTITY_NAME } from "../directory/identity-file.ts";
+import { isMissing } from "../storage-errors.ts";
+import { type DataOwner, giveTo, ownerBesidesRoot } from "./data-owner.ts";
+import { FileLink, type LinkBreak } from "./file-link.ts";
+import { type LocalSystem, localSystem, type PinnedPaths } from "./local-system.ts";
 
 /** Identifies a directory pinned by this process, in a form that can be sent to another thread. */
 export interface DirectoryRef {

@@ -1,17 +1,17 @@
 import { constants, existsSync } from "node:fs";
 import { dirname } from "node:path";
-import { thisPlatform } from "@d-engine/platform";
-import { files } from "@d-engine/platform/internal";
-import { LOG_NAME } from "../directory/data-directory.js";
-import { IDENTITY_NAME } from "../directory/identity-file.js";
-import type { FileHandle, FileSystem, OpenFileOptions } from "../file-system.js";
-import { errnoOf, isMissing } from "../storage-errors.js";
-import { bestEffort } from "./at-exit.js";
-import type { FileLink } from "./file-link.js";
-import { ensureLegacyHolder } from "./legacy-holder.js";
-import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-system.js";
-import type { PinnedDirectory } from "./pinned-directory.js";
-import { replaceFileSync } from "./replace-file.js";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { files } from "../../../platform/threads/files.ts";
+import { LOG_NAME } from "../directory/data-directory.ts";
+import { IDENTITY_NAME } from "../directory/identity-file.ts";
+import type { FileHandle, FileSystem, OpenFileOptions } from "../file-system.ts";
+import { errnoOf, isMissing } from "../storage-errors.ts";
+import { bestEffort } from "./at-exit.ts";
+import type { FileLink } from "./file-link.ts";
+import { ensureLegacyHolder } from "./legacy-holder.ts";
+import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-system.ts";
+import type { PinnedDirectory } from "./pinned-directory.ts";
+import { replaceFileSync } from "./replace-file.ts";
 
 /**
  * The `.gitignore` content. It lists our own file names instead of `*`, in case the directory also

@@ -1,11 +1,11 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { thisPlatform } from "@d-engine/platform";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isWine } from "../../../../tools/checks/platforms/skips.js";
-import { PinnedDirectory } from "./pinned-directory.js";
-import { PinnedStore } from "./pinned-store.js";
+import { isWine } from "../../../../tools/checks/platforms/skips.ts";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { PinnedDirectory } from "./pinned-directory.ts";
+import { PinnedStore } from "./pinned-store.ts";
 
 const lost = expect.objectContaining({ code: "DATA_DIR_LOST" });
 

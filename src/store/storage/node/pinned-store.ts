@@ -1,10 +1,10 @@
 import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
-import { thisPlatform } from "@d-engine/platform";
-import { EXCHANGE_NAME } from "../directory/exchange.js";
-import { IDENTITY_NAME } from "../directory/identity-file.js";
-import { errnoOf, isMissing, isResourceShortage, storageError } from "../storage-errors.js";
-import type { FileLink } from "./file-link.js";
-import { lostError, type PinnedDirectory } from "./pinned-directory.js";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { EXCHANGE_NAME } from "../directory/exchange.ts";
+import { IDENTITY_NAME } from "../directory/identity-file.ts";
+import { errnoOf, isMissing, isResourceShortage, storageError } from "../storage-errors.ts";
+import type { FileLink } from "./file-link.ts";
+import { lostError, type PinnedDirectory } from "./pinned-directory.ts";
 
 interface OpenIdentity {
   /** `undefined` where an open file could not be replaced. */

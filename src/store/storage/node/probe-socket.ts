@@ -1,7 +1,7 @@
-import { errnoOf, isResourceShortage } from "../storage-errors.js";
-import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
-import { socketBehind } from "./lock-pointer.js";
-import { isRefusal, talkTo } from "./socket-path.js";
+import { errnoOf, isResourceShortage } from "../storage-errors.ts";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.ts";
+import { socketBehind } from "./lock-pointer.ts";
+import { isRefusal, talkTo } from "./socket-path.ts";
 
 /**
  * - `alive`: the socket accepted a connection.

@@ -1,10 +1,10 @@
 import { crc32 } from "node:zlib";
-import type { PageSource } from "@d-engine/core/internal";
-import { PAGES_NAME } from "../directory/data-directory.js";
-import { readIdentity } from "../directory/identity-file.js";
-import { readMarks } from "../directory/start-file.js";
-import { PageReader } from "../pages/page-reader.js";
-import { nodeFileSystem as fileSystem } from "./node-file-system.js";
+import type { PageSource } from "../../../raft/ports/page-store.ts";
+import { PAGES_NAME } from "../directory/data-directory.ts";
+import { readIdentity } from "../directory/identity-file.ts";
+import { readMarks } from "../directory/start-file.ts";
+import { PageReader } from "../pages/page-reader.ts";
+import { nodeFileSystem as fileSystem } from "./node-file-system.ts";
 
 /** Calls `use` if a node has recorded damage in `directory`. Neither locks nor changes it. */
 export async function withRecordedDamage<T>(

@@ -1,7 +1,7 @@
 import { renameSync, writeFileSync } from "node:fs";
-import { thisPlatform } from "@d-engine/platform";
-import { filesSync } from "@d-engine/platform/internal";
-import type { PinnedPaths } from "./local-system.js";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import type { PinnedPaths } from "./local-system.ts";
 
 /**
  * Replaces a small file atomically, without syncing it. By default, only the data's owner can read

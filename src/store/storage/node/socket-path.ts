@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import { basename, dirname } from "node:path";
-import { thisPlatform } from "@d-engine/platform";
-import { files } from "@d-engine/platform/internal";
-import { errnoOf } from "../storage-errors.js";
-import { type LocalSystem, openSmall, platformOf } from "./local-system.js";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { files } from "../../../platform/threads/files.ts";
+import { errnoOf } from "../storage-errors.ts";
+import { type LocalSystem, openSmall, platformOf } from "./local-system.ts";
 
 export function fitsSocket(path: string): boolean {
   return Buffer.byteLength(path) <= thisPlatform().socketPathBytesMax;

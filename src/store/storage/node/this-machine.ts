@@ -1,9 +1,9 @@
 import { mkdirSync } from "node:fs";
 import { hostname, uptime } from "node:os";
-import { filesSync } from "@d-engine/platform/internal";
-import { errnoOf, isResourceShortage } from "../storage-errors.js";
-import { bestEffort } from "./at-exit.js";
-import { type LocalSystem, localSystem, platformOf } from "./local-system.js";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
+import { errnoOf, isResourceShortage } from "../storage-errors.ts";
+import { bestEffort } from "./at-exit.ts";
+import { type LocalSystem, localSystem, platformOf } from "./local-system.ts";
 
 /** Identifies a running machine. */
 export interface Machine {

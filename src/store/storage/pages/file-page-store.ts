@@ -1,22 +1,26 @@
-import { EngineError, errnoOf, invariant, type LogId, type SnapshotFile } from "@d-engine/core";
-import type { PageFileWriter, PageStore } from "@d-engine/core/internal";
-import type { Crc32 } from "../crc32.js";
-import { findWrongKinds } from "../directory/file-kinds.js";
-import { replaceSmallFile } from "../small-file.js";
-import { isMissing, naming } from "../storage-errors.js";
+import { errnoOf } from "../../../base/errno.ts";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogId } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { PageFileWriter, PageStore } from "../../../raft/ports/page-store.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
+import type { Crc32 } from "../crc32.ts";
+import { findWrongKinds } from "../directory/file-kinds.ts";
+import { replaceSmallFile } from "../small-file.ts";
+import { isMissing, naming } from "../storage-errors.ts";
 import {
   checkPageFile,
   type FoundCheckpoint,
   listPageFiles,
   type PageListing,
   readRoot,
-} from "./find-checkpoint.js";
-import type { PageContext } from "./page-context.js";
-import { pagesName, type RootName, rootName } from "./page-names.js";
-import { PageReader } from "./page-reader.js";
-import { PageWriter, rewritePages, writingPages } from "./page-writer.js";
-import { encodeRootCopy, FOOTER_BYTES } from "./root-copy.js";
-import { asSnapshot, encodeRoot, rootBytes } from "./root-file.js";
+} from "./find-checkpoint.ts";
+import type { PageContext } from "./page-context.ts";
+import { pagesName, type RootName, rootName } from "./page-names.ts";
+import { PageReader } from "./page-reader.ts";
+import { PageWriter, rewritePages, writingPages } from "./page-writer.ts";
+import { encodeRootCopy, FOOTER_BYTES } from "./root-copy.ts";
+import { asSnapshot, encodeRoot, rootBytes } from "./root-file.ts";
 
 export interface PageStoreSetup {
   readonly context: PageContext;

@@ -1,9 +1,9 @@
-import { checkDirectory, pathDamage, refuseWrongKind } from "../directory/file-kinds.js";
-import { readFully } from "../snapshots/read-pieces.js";
-import { naming } from "../storage-errors.js";
-import type { PageContext } from "./page-context.js";
-import { pagesName, parsePageFileName, type RootName, rootName } from "./page-names.js";
-import { decodeRoot, type RootFile } from "./root-file.js";
+import { checkDirectory, pathDamage, refuseWrongKind } from "../directory/file-kinds.ts";
+import { readFully } from "../snapshots/read-pieces.ts";
+import { naming } from "../storage-errors.ts";
+import type { PageContext } from "./page-context.ts";
+import { pagesName, parsePageFileName, type RootName, rootName } from "./page-names.ts";
+import { decodeRoot, type RootFile } from "./root-file.ts";
 
 /** The names in a `pages` directory. */
 export interface PageListing {

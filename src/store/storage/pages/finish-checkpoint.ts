@@ -1,11 +1,12 @@
-import type { LogId, LogStore } from "@d-engine/core";
-import { replaceSmallFile } from "../small-file.js";
-import { checkPageFile, type FoundCheckpoint, type PageListing } from "./find-checkpoint.js";
-import type { PageContext } from "./page-context.js";
-import { rootName } from "./page-names.js";
-import { rewritePages, writingPages } from "./page-writer.js";
-import { readRootCopy } from "./root-copy.js";
-import { encodeRoot } from "./root-file.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { LogStore } from "../../../raft/ports/log-store.ts";
+import { replaceSmallFile } from "../small-file.ts";
+import { checkPageFile, type FoundCheckpoint, type PageListing } from "./find-checkpoint.ts";
+import type { PageContext } from "./page-context.ts";
+import { rootName } from "./page-names.ts";
+import { rewritePages, writingPages } from "./page-writer.ts";
+import { readRootCopy } from "./root-copy.ts";
+import { encodeRoot } from "./root-file.ts";
 
 /**
  * Writes the missing root of a checkpoint that is ahead of the log, and resolves to whether there

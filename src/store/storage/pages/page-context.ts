@@ -1,5 +1,5 @@
-import type { Crc32 } from "../crc32.js";
-import type { FileSystem } from "../file-system.js";
+import type { Crc32 } from "../crc32.ts";
+import type { FileSystem } from "../file-system.ts";
 
 /** The dependencies of the parts of a page store. */
 export interface PageContext {

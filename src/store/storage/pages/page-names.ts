@@ -1,4 +1,4 @@
-import type { LogId, LogIndex, Term } from "@d-engine/core";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
 
 /**
  * File names in the `pages` directory. Both kinds take their numbers from one counter:

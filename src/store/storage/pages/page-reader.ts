@@ -1,9 +1,9 @@
-import { invariant } from "@d-engine/core";
-import { pathDamage } from "../directory/file-kinds.js";
-import type { BlockingFile } from "../file-system.js";
-import { isMissing, isResourceShortage, storageError } from "../storage-errors.js";
-import type { PageContext } from "./page-context.js";
-import { pagesName } from "./page-names.js";
+import { invariant } from "../../../base/invariant.ts";
+import { pathDamage } from "../directory/file-kinds.ts";
+import type { BlockingFile } from "../file-system.ts";
+import { isMissing, isResourceShortage, storageError } from "../storage-errors.ts";
+import type { PageContext } from "./page-context.ts";
+import { pagesName } from "./page-names.ts";
 
 /** With files of 32 MiB, a store of 4 GiB never reopens one. */
 export const OPEN_FILES_MAX = 128;

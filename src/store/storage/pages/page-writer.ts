@@ -1,9 +1,9 @@
-import { EngineError } from "@d-engine/core";
-import type { PageFileWriter } from "@d-engine/core/internal";
-import type { FileHandle } from "../file-system.js";
-import { isNoSpace, storageError } from "../storage-errors.js";
-import type { PageContext } from "./page-context.js";
-import { pagesName } from "./page-names.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { PageFileWriter } from "../../../raft/ports/page-store.ts";
+import type { FileHandle } from "../file-system.ts";
+import { isNoSpace, storageError } from "../storage-errors.ts";
+import type { PageContext } from "./page-context.ts";
+import { pagesName } from "./page-names.ts";
 
 export interface PageWriterEvents {
   /** Called before the file is created. */

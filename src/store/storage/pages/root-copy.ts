@@ -1,11 +1,11 @@
-import type { LogId, LogIndex, Term } from "@d-engine/core";
-import type { Crc32 } from "../crc32.js";
-import { readFully } from "../snapshots/read-pieces.js";
-import { naming } from "../storage-errors.js";
-import type { FoundCheckpoint } from "./find-checkpoint.js";
-import type { PageContext } from "./page-context.js";
-import { pagesName } from "./page-names.js";
-import { decodeRoot } from "./root-file.js";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import type { Crc32 } from "../crc32.ts";
+import { readFully } from "../snapshots/read-pieces.ts";
+import { naming } from "../storage-errors.ts";
+import type { FoundCheckpoint } from "./find-checkpoint.ts";
+import type { PageContext } from "./page-context.ts";
+import { pagesName } from "./page-names.ts";
+import { decodeRoot } from "./root-file.ts";
 
 /**
  * The last page file of a checkpoint ends with a copy of its root (rule: root-copies). The bytes of

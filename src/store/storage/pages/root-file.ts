@@ -1,6 +1,7 @@
-import type { LogId, SnapshotFile } from "@d-engine/core";
-import type { Crc32 } from "../crc32.js";
-import { pathDamage } from "../directory/file-kinds.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
+import type { Crc32 } from "../crc32.ts";
+import { pathDamage } from "../directory/file-kinds.ts";
 
 /**
  * A root file holds, in little-endian numbers: the CRC-32 of all that follows (4 bytes); the number

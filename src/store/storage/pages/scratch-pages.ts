@@ -1,7 +1,7 @@
-import { removeTree } from "../directory/remove-tree.js";
-import { naming } from "../storage-errors.js";
-import { FilePageStore } from "./file-page-store.js";
-import type { PageContext } from "./page-context.js";
+import { removeTree } from "../directory/remove-tree.ts";
+import { naming } from "../storage-errors.ts";
+import { FilePageStore } from "./file-page-store.ts";
+import type { PageContext } from "./page-context.ts";
 
 /** The directory for scratch pages inside a data directory. */
 export const SCRATCH_NAME = ".scratch";

@@ -1,4 +1,4 @@
-import type { Crc32 } from "../crc32.js";
+import type { Crc32 } from "../crc32.ts";
 
 /** Up to this length, no two flipped bits change a CRC-32 in the way that one does. */
 const bytesMax = 11_450;

@@ -1,16 +1,17 @@
-import type { NodeIdentity, SnapshotLabel } from "@d-engine/core";
-import { pathDamage } from "../directory/file-kinds.js";
-import { LogConflict } from "../log/log-conflict.js";
-import { refuseGap, snapshotConflict } from "../log/reconcile-snapshot.js";
-import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
-import { snapshotName } from "../snapshots/snapshot-name.js";
-import type { FileDamage } from "../storage-errors.js";
-import type { StorageContexts } from "../storage-options.js";
-import { newestReadableState, type ReadableState } from "./readable-state.js";
-import type { CheckpointSurvey, SurveyedCheckpoint } from "./survey-checkpoint.js";
-import type { LogSurvey } from "./survey-log.js";
-import { collecting, type RootSurvey } from "./survey-root.js";
-import type { SnapshotSurvey } from "./survey-snapshots.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { pathDamage } from "../directory/file-kinds.ts";
+import { LogConflict } from "../log/log-conflict.ts";
+import { refuseGap, snapshotConflict } from "../log/reconcile-snapshot.ts";
+import { snapshotCorruption } from "../snapshots/snapshot-errors.ts";
+import { snapshotName } from "../snapshots/snapshot-name.ts";
+import type { FileDamage } from "../storage-errors.ts";
+import type { StorageContexts } from "../storage-options.ts";
+import { newestReadableState, type ReadableState } from "./readable-state.ts";
+import type { CheckpointSurvey, SurveyedCheckpoint } from "./survey-checkpoint.ts";
+import type { LogSurvey } from "./survey-log.ts";
+import { collecting, type RootSurvey } from "./survey-root.ts";
+import type { SnapshotSurvey } from "./survey-snapshots.ts";
 
 /** The intact and damaged contents of a data directory. */
 export interface DirectoryFindings {

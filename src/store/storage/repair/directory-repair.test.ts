@@ -1,12 +1,13 @@
-import type { LogId, Random } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { FileDamage } from "../storage-errors.js";
-import { batchOffsets } from "../testing/batch-offsets.js";
-import { CrashPoint } from "../testing/crash-points.js";
-import { commandEntries, entryText, hardStateOf } from "../testing/log-session.js";
-import { seededRandom } from "../testing/seeded-random.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
-import { DirectoryRepair } from "./directory-repair.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { Random } from "../../../base/ports/random.ts";
+import { FileDamage } from "../storage-errors.ts";
+import { batchOffsets } from "../testing/batch-offsets.ts";
+import { CrashPoint } from "../testing/crash-points.ts";
+import { commandEntries, entryText, hardStateOf } from "../testing/log-session.ts";
+import { seededRandom } from "../testing/seeded-random.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
+import { DirectoryRepair } from "./directory-repair.ts";
 
 /** Writes a log of several segments, sometimes with a snapshot in the middle. */
 async function written(seed: number): Promise<{ storage: SimulatedStorage; last: number }> {

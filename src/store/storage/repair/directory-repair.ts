@@ -1,20 +1,16 @@
-import {
-  EngineError,
-  type Entry,
-  invariant,
-  LOG_ORIGIN,
-  type LogId,
-  type LogIndex,
-  type SnapshotStore,
-} from "@d-engine/core";
-import type { CheckpointReader, PageStore } from "@d-engine/core/internal";
+import { EngineError } from "../../../base/errors.ts";
+import { LOG_ORIGIN, type LogId, type LogIndex } from "../../../base/ids.ts";
+import { invariant } from "../../../base/invariant.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { CheckpointReader, PageStore } from "../../../raft/ports/page-store.ts";
+import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
 import {
   claimDirectory,
   LOG_NAME,
   PAGES_NAME,
   SNAPSHOTS_NAME,
-} from "../directory/data-directory.js";
-import { dataFiles, finishedFiles } from "../directory/data-files.js";
+} from "../directory/data-directory.ts";
+import { dataFiles, finishedFiles } from "../directory/data-files.ts";
 import {
   EXCHANGE_NAME,
   type ExchangeContext,
@@ -23,34 +19,34 @@ import {
   moveAll,
   newKeptName,
   PREPARED_NAME,
-} from "../directory/exchange.js";
-import { pathDamage } from "../directory/file-kinds.js";
-import { IDENTITY_NAME } from "../directory/identity-file.js";
-import { removeTree } from "../directory/remove-tree.js";
-import { StartFile } from "../directory/start-file.js";
-import type { DirectoryLock } from "../file-system.js";
-import { padToSector } from "../format/log-format.js";
-import type { LogContext } from "../log/log-context.js";
-import { LogReader } from "../log/log-reader.js";
-import { PendingWrites } from "../log/pending-writes.js";
-import { asSnapshot } from "../pages/root-file.js";
-import { SCRATCH_NAME, ScratchPages } from "../pages/scratch-pages.js";
-import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { dataCorruption, type FileDamage, naming } from "../storage-errors.js";
+} from "../directory/exchange.ts";
+import { pathDamage } from "../directory/file-kinds.ts";
+import { IDENTITY_NAME } from "../directory/identity-file.ts";
+import { removeTree } from "../directory/remove-tree.ts";
+import { StartFile } from "../directory/start-file.ts";
+import type { DirectoryLock } from "../file-system.ts";
+import { padToSector } from "../format/log-format.ts";
+import type { LogContext } from "../log/log-context.ts";
+import { LogReader } from "../log/log-reader.ts";
+import { PendingWrites } from "../log/pending-writes.ts";
+import { asSnapshot } from "../pages/root-file.ts";
+import { SCRATCH_NAME, ScratchPages } from "../pages/scratch-pages.ts";
+import { readSmallFile, replaceSmallFile } from "../small-file.ts";
+import { dataCorruption, type FileDamage, naming } from "../storage-errors.ts";
 import {
   type FileStorageOptions,
   resolveOptions,
   type StorageContexts,
-} from "../storage-options.js";
-import { type DirectoryFindings, findingsOf, type Surveys } from "./directory-findings.js";
-import { fromNewestSnapshot, type LogPart, type ReadableState } from "./readable-state.js";
-import { rewriteLog } from "./rewrite-log.js";
-import { type ReadOnlyLog, stateLog } from "./state-log.js";
-import { StoredPages } from "./stored-pages.js";
-import { type SurveyedCheckpoint, surveyCheckpoint } from "./survey-checkpoint.js";
-import { surveyLog } from "./survey-log.js";
-import { type RootSurvey, surveyRoot } from "./survey-root.js";
-import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.js";
+} from "../storage-options.ts";
+import { type DirectoryFindings, findingsOf, type Surveys } from "./directory-findings.ts";
+import { fromNewestSnapshot, type LogPart, type ReadableState } from "./readable-state.ts";
+import { rewriteLog } from "./rewrite-log.ts";
+import { type ReadOnlyLog, stateLog } from "./state-log.ts";
+import { StoredPages } from "./stored-pages.ts";
+import { type SurveyedCheckpoint, surveyCheckpoint } from "./survey-checkpoint.ts";
+import { surveyLog } from "./survey-log.ts";
+import { type RootSurvey, surveyRoot } from "./survey-root.ts";
+import { snapshotsToRead, surveySnapshots, withDamagedSnapshot } from "./survey-snapshots.ts";
 
 /**
  * Exclusive access to a data directory that may be damaged. Examining it changes nothing. Every

@@ -1,8 +1,9 @@
-import { LOG_ORIGIN, type LogId, type LogIndex, type SnapshotLabel } from "@d-engine/core";
-import type { LogMap } from "../log/log-map.js";
-import type { LogReplay } from "../log/log-replay.js";
-import { isInLog } from "../log/reconcile-snapshot.js";
-import type { LogSurvey } from "./survey-log.js";
+import { LOG_ORIGIN, type LogId, type LogIndex } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { LogMap } from "../log/log-map.ts";
+import type { LogReplay } from "../log/log-replay.ts";
+import { isInLog } from "../log/reconcile-snapshot.ts";
+import type { LogSurvey } from "./survey-log.ts";
 
 /**
  * The entries that one undamaged stretch of the log contributes to a state, starting after the

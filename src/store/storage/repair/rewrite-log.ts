@@ -1,18 +1,13 @@
-import {
-  type BatchId,
-  EngineError,
-  type Entry,
-  LOG_ORIGIN,
-  type LogIndex,
-  type LogWrite,
-  type NodeIdentity,
-  type OpenedStorage,
-} from "@d-engine/core";
-import { FileStorage } from "../file-storage.js";
-import { withTerm } from "../log/reconcile-snapshot.js";
-import type { FileStorageOptions } from "../storage-options.js";
-import type { ReadableState } from "./readable-state.js";
-import type { LogSurvey } from "./survey-log.js";
+import { EngineError } from "../../../base/errors.ts";
+import { type BatchId, LOG_ORIGIN, type LogIndex } from "../../../base/ids.ts";
+import type { Entry } from "../../../raft/entry.ts";
+import type { LogWrite } from "../../../raft/ports/log-store.ts";
+import type { NodeIdentity, OpenedStorage } from "../../../raft/ports/storage-engine.ts";
+import { FileStorage } from "../file-storage.ts";
+import { withTerm } from "../log/reconcile-snapshot.ts";
+import type { FileStorageOptions } from "../storage-options.ts";
+import type { ReadableState } from "./readable-state.ts";
+import type { LogSurvey } from "./survey-log.ts";
 
 /**
  * Creates a data directory whose log looks as if it had been purged up to the snapshot in `state`:

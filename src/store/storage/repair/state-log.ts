@@ -1,11 +1,12 @@
-import { LOG_ORIGIN, type LogIndex, type LogStore } from "@d-engine/core";
-import type { LogContext } from "../log/log-context.js";
-import { LogReader } from "../log/log-reader.js";
-import { PendingWrites } from "../log/pending-writes.js";
-import { withTerm } from "../log/reconcile-snapshot.js";
-import { TermRuns } from "../log/term-runs.js";
-import type { ReadableState } from "./readable-state.js";
-import type { LogSurvey } from "./survey-log.js";
+import { LOG_ORIGIN, type LogIndex } from "../../../base/ids.ts";
+import type { LogStore } from "../../../raft/ports/log-store.ts";
+import type { LogContext } from "../log/log-context.ts";
+import { LogReader } from "../log/log-reader.ts";
+import { PendingWrites } from "../log/pending-writes.ts";
+import { withTerm } from "../log/reconcile-snapshot.ts";
+import { TermRuns } from "../log/term-runs.ts";
+import type { ReadableState } from "./readable-state.ts";
+import type { LogSurvey } from "./survey-log.ts";
 
 /** The part of a log store that recovery uses. */
 export type ReadOnlyLog = Required<Pick<LogStore, "recovered" | "read" | "locationOf">>;

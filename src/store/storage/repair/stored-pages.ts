@@ -1,16 +1,16 @@
-import type { PageSource } from "@d-engine/core/internal";
-import type { Crc32 } from "../crc32.js";
-import { type FoundCheckpoint, type PageListing, readRoot } from "../pages/find-checkpoint.js";
-import { writeRoot } from "../pages/finish-checkpoint.js";
-import type { PageContext } from "../pages/page-context.js";
-import { pagesName, parsePageFileName, type RootName, rootName } from "../pages/page-names.js";
-import { PageReader } from "../pages/page-reader.js";
-import { writingPages } from "../pages/page-writer.js";
-import { readRootCopy } from "../pages/root-copy.js";
-import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import { naming } from "../storage-errors.js";
-import { correctBit } from "./correct-bit.js";
-import { collecting } from "./survey-root.js";
+import type { PageSource } from "../../../raft/ports/page-store.ts";
+import type { Crc32 } from "../crc32.ts";
+import { type FoundCheckpoint, type PageListing, readRoot } from "../pages/find-checkpoint.ts";
+import { writeRoot } from "../pages/finish-checkpoint.ts";
+import type { PageContext } from "../pages/page-context.ts";
+import { pagesName, parsePageFileName, type RootName, rootName } from "../pages/page-names.ts";
+import { PageReader } from "../pages/page-reader.ts";
+import { writingPages } from "../pages/page-writer.ts";
+import { readRootCopy } from "../pages/root-copy.ts";
+import { readSmallFile, replaceSmallFile } from "../small-file.ts";
+import { naming } from "../storage-errors.ts";
+import { correctBit } from "./correct-bit.ts";
+import { collecting } from "./survey-root.ts";
 
 /** Read access to all page files and roots of a directory, whichever checkpoint they belong to. */
 export class StoredPages implements PageSource {

@@ -1,18 +1,19 @@
-import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { findWrongKinds, wrongKind } from "../directory/file-kinds.js";
-import { SNAPSHOT_FORMAT } from "../directory/identity-file.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { findWrongKinds, wrongKind } from "../directory/file-kinds.ts";
+import { SNAPSHOT_FORMAT } from "../directory/identity-file.ts";
 import {
   checkPageFile,
   type FoundCheckpoint,
   listPageFiles,
   readRoot,
-} from "../pages/find-checkpoint.js";
-import type { PageContext } from "../pages/page-context.js";
-import { rootName } from "../pages/page-names.js";
-import { asSnapshot } from "../pages/root-file.js";
-import { type FileDamage, naming } from "../storage-errors.js";
-import type { StoredPages } from "./stored-pages.js";
-import { collecting } from "./survey-root.js";
+} from "../pages/find-checkpoint.ts";
+import type { PageContext } from "../pages/page-context.ts";
+import { rootName } from "../pages/page-names.ts";
+import { asSnapshot } from "../pages/root-file.ts";
+import { type FileDamage, naming } from "../storage-errors.ts";
+import type { StoredPages } from "./stored-pages.ts";
+import { collecting } from "./survey-root.ts";
 
 /** The state of the `pages` directory, as far as it shows without reading the pages. */
 export interface CheckpointSurvey {

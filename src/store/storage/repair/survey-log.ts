@@ -1,19 +1,19 @@
-import { LOG_ORIGIN, type LogIndex } from "@d-engine/core";
-import { findWrongKinds } from "../directory/file-kinds.js";
-import type { BatchHeader, Nonce } from "../format/batch-header.js";
-import { SECTOR_BYTES } from "../format/log-format.js";
-import { readBatch } from "../log/batch-reader.js";
-import type { LogContext } from "../log/log-context.js";
-import { listLog } from "../log/log-files.js";
-import type { BatchCheck, LogReplay } from "../log/log-replay.js";
-import { LogRecovery, openSegment } from "../log/recover-log.js";
-import { checkRun } from "../log/run-decoder.js";
-import { type HeldSegment, Segment } from "../log/segment.js";
-import { readHeadOfAnySize } from "../log/segment-heads.js";
-import { parseSegmentName, segmentName } from "../log/segment-name.js";
-import { readBuffer, SegmentReader } from "../log/segment-reader.js";
-import { type FoundBatch, findLaterBatch } from "../log/segment-scan.js";
-import { dataCorruption, FileDamage } from "../storage-errors.js";
+import { LOG_ORIGIN, type LogIndex } from "../../../base/ids.ts";
+import { findWrongKinds } from "../directory/file-kinds.ts";
+import type { BatchHeader, Nonce } from "../format/batch-header.ts";
+import { SECTOR_BYTES } from "../format/log-format.ts";
+import { readBatch } from "../log/batch-reader.ts";
+import type { LogContext } from "../log/log-context.ts";
+import { listLog } from "../log/log-files.ts";
+import type { BatchCheck, LogReplay } from "../log/log-replay.ts";
+import { LogRecovery, openSegment } from "../log/recover-log.ts";
+import { checkRun } from "../log/run-decoder.ts";
+import { type HeldSegment, Segment } from "../log/segment.ts";
+import { readHeadOfAnySize } from "../log/segment-heads.ts";
+import { parseSegmentName, segmentName } from "../log/segment-name.ts";
+import { readBuffer, SegmentReader } from "../log/segment-reader.ts";
+import { type FoundBatch, findLaterBatch } from "../log/segment-scan.ts";
+import { dataCorruption, FileDamage } from "../storage-errors.ts";
 
 /** The readable parts of a possibly damaged log. */
 export interface LogSurvey {

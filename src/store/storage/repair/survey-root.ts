@@ -1,21 +1,21 @@
-import type { NodeIdentity } from "@d-engine/core";
-import { DATA_FOLDERS } from "../directory/data-directory.js";
+import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
+import { DATA_FOLDERS } from "../directory/data-directory.ts";
 import {
   EXCHANGE_NAME,
   type Exchange,
   type ExchangeContext,
   finishExchange,
   PREPARED_NAME,
-} from "../directory/exchange.js";
-import { findWrongKinds, pathDamage } from "../directory/file-kinds.js";
+} from "../directory/exchange.ts";
+import { findWrongKinds, pathDamage } from "../directory/file-kinds.ts";
 import {
   IDENTITY_NAME,
   IDENTITY_TEMPORARY_NAME,
   type IdentityFile,
   readIdentityFile,
-} from "../directory/identity-file.js";
-import { LONE_STARTS_NAME, STARTS_NAME } from "../directory/start-file.js";
-import { FileDamage, naming } from "../storage-errors.js";
+} from "../directory/identity-file.ts";
+import { LONE_STARTS_NAME, STARTS_NAME } from "../directory/start-file.ts";
+import { FileDamage, naming } from "../storage-errors.ts";
 
 /** The state of a data directory's files other than its log, snapshots and pages. */
 export interface RootSurvey {

@@ -1,12 +1,13 @@
-import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { findWrongKinds, wrongKind } from "../directory/file-kinds.js";
-import { FileSnapshotStore } from "../snapshots/file-snapshot-store.js";
-import { labelOf } from "../snapshots/find-snapshots.js";
-import { SnapshotCatalog } from "../snapshots/snapshot-catalog.js";
-import type { SnapshotContext } from "../snapshots/snapshot-context.js";
-import { snapshotCorruption } from "../snapshots/snapshot-errors.js";
-import { checksumName, parseSnapshotName, snapshotName } from "../snapshots/snapshot-name.js";
-import { FileDamage, naming } from "../storage-errors.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { findWrongKinds, wrongKind } from "../directory/file-kinds.ts";
+import { FileSnapshotStore } from "../snapshots/file-snapshot-store.ts";
+import { labelOf } from "../snapshots/find-snapshots.ts";
+import { SnapshotCatalog } from "../snapshots/snapshot-catalog.ts";
+import type { SnapshotContext } from "../snapshots/snapshot-context.ts";
+import { snapshotCorruption } from "../snapshots/snapshot-errors.ts";
+import { checksumName, parseSnapshotName, snapshotName } from "../snapshots/snapshot-name.ts";
+import { FileDamage, naming } from "../storage-errors.ts";
 
 /** The result of verifying all complete snapshots in a directory. */
 export interface SnapshotSurvey {

@@ -1,9 +1,9 @@
-import type { LogId } from "@d-engine/core";
-import { bytesOfHex, hexOf } from "../sha256.js";
-import { readSmallFile, replaceSmallFile } from "../small-file.js";
-import type { SnapshotContext } from "./snapshot-context.js";
-import { snapshotCorruption } from "./snapshot-errors.js";
-import { checksumName, snapshotName } from "./snapshot-name.js";
+import type { LogId } from "../../../base/ids.ts";
+import { bytesOfHex, hexOf } from "../sha256.ts";
+import { readSmallFile, replaceSmallFile } from "../small-file.ts";
+import type { SnapshotContext } from "./snapshot-context.ts";
+import { snapshotCorruption } from "./snapshot-errors.ts";
+import { checksumName, snapshotName } from "./snapshot-name.ts";
 
 /** Writes a snapshot's checksum file atomically and durably, before the snapshot is published. */
 export async function writeChecksum(

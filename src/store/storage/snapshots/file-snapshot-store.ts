@@ -1,22 +1,22 @@
-import { SnapshotDecoder } from "@d-engine/codec";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
 import type {
-  LogId,
   SnapshotFile,
-  SnapshotLabel,
   SnapshotStore,
   SnapshotWriter,
-} from "@d-engine/core";
-import { expectingKind } from "../directory/file-kinds.js";
-import { naming } from "../storage-errors.js";
-import { FileSnapshot } from "./file-snapshot.js";
-import { FileSnapshotWriter, type WriterTarget } from "./file-snapshot-writer.js";
-import { findSnapshots } from "./find-snapshots.js";
-import { openPartial } from "./partial-file.js";
-import { sameLabel } from "./same-label.js";
-import { removeFile, SnapshotCatalog } from "./snapshot-catalog.js";
-import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";
-import { notRetained, snapshotCorruption, storeClosed } from "./snapshot-errors.js";
-import { markName, partialName, snapshotName, temporaryName } from "./snapshot-name.js";
+} from "../../../raft/ports/snapshot-store.ts";
+import { SnapshotDecoder } from "../../../wire/codec/snapshot-decoder.ts";
+import { expectingKind } from "../directory/file-kinds.ts";
+import { naming } from "../storage-errors.ts";
+import { FileSnapshot } from "./file-snapshot.ts";
+import { FileSnapshotWriter, type WriterTarget } from "./file-snapshot-writer.ts";
+import { findSnapshots } from "./find-snapshots.ts";
+import { openPartial } from "./partial-file.ts";
+import { sameLabel } from "./same-label.ts";
+import { removeFile, SnapshotCatalog } from "./snapshot-catalog.ts";
+import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.ts";
+import { notRetained, snapshotCorruption, storeClosed } from "./snapshot-errors.ts";
+import { markName, partialName, snapshotName, temporaryName } from "./snapshot-name.ts";
 
 /**
  * Stores snapshots as files in their own directory. See `snapshot-name.ts` for file names and crash

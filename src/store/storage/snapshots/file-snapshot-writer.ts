@@ -1,17 +1,19 @@
-import type { LogId, SnapshotLabel, SnapshotWriter } from "@d-engine/core";
-import type { FileHandle } from "../file-system.js";
-import { SerialQueue } from "../serial-queue.js";
-import { type Sha256, sameBytes } from "../sha256.js";
-import { isNoSpace, naming } from "../storage-errors.js";
-import { writeMark } from "./partial-mark.js";
-import { removeFile, type SnapshotCatalog } from "./snapshot-catalog.js";
-import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
+import type { FileHandle } from "../file-system.ts";
+import { SerialQueue } from "../serial-queue.ts";
+import { type Sha256, sameBytes } from "../sha256.ts";
+import { isNoSpace, naming } from "../storage-errors.ts";
+import { writeMark } from "./partial-mark.ts";
+import { removeFile, type SnapshotCatalog } from "./snapshot-catalog.ts";
+import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.ts";
 import {
   beyondLabel,
   snapshotDiskFull,
   transferCorruption,
   writerEnded,
-} from "./snapshot-errors.js";
+} from "./snapshot-errors.ts";
 
 /** The file that a snapshot writer writes to. */
 export interface WriterTarget {

@@ -1,9 +1,11 @@
-import { EngineError, type SnapshotFile, type SnapshotLabel } from "@d-engine/core";
-import type { FileHandle } from "../file-system.js";
-import { type NewSha256, sameBytes } from "../sha256.js";
-import { naming } from "../storage-errors.js";
-import { readFully, readPieces } from "./read-pieces.js";
-import { snapshotCorruption } from "./snapshot-errors.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
+import type { FileHandle } from "../file-system.ts";
+import { type NewSha256, sameBytes } from "../sha256.ts";
+import { naming } from "../storage-errors.ts";
+import { readFully, readPieces } from "./read-pieces.ts";
+import { snapshotCorruption } from "./snapshot-errors.ts";
 
 /** A complete snapshot, open for reading. */
 export class FileSnapshot implements SnapshotFile {

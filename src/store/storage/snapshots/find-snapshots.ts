@@ -1,17 +1,18 @@
-import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { expectingKind, refuseWrongKind } from "../directory/file-kinds.js";
-import { naming } from "../storage-errors.js";
-import { readChecksum } from "./checksum-file.js";
-import { removeFile } from "./snapshot-catalog.js";
-import type { SnapshotContext } from "./snapshot-context.js";
-import { snapshotCorruption } from "./snapshot-errors.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { expectingKind, refuseWrongKind } from "../directory/file-kinds.ts";
+import { naming } from "../storage-errors.ts";
+import { readChecksum } from "./checksum-file.ts";
+import { removeFile } from "./snapshot-catalog.ts";
+import type { SnapshotContext } from "./snapshot-context.ts";
+import { snapshotCorruption } from "./snapshot-errors.ts";
 import {
   checksumName,
   markName,
   parseSnapshotName,
   partialName,
   snapshotName,
-} from "./snapshot-name.js";
+} from "./snapshot-name.ts";
 
 /** The snapshots found in a directory at startup. */
 export interface FoundSnapshots {

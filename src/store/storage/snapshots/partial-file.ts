@@ -1,10 +1,10 @@
-import type { SnapshotLabel } from "@d-engine/core";
-import type { FileHandle } from "../file-system.js";
-import { type Sha256, sameBytes } from "../sha256.js";
-import { readMark } from "./partial-mark.js";
-import { readPieces } from "./read-pieces.js";
-import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.js";
-import { markName, partialName } from "./snapshot-name.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { FileHandle } from "../file-system.ts";
+import { type Sha256, sameBytes } from "../sha256.ts";
+import { readMark } from "./partial-mark.ts";
+import { readPieces } from "./read-pieces.ts";
+import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.ts";
+import { markName, partialName } from "./snapshot-name.ts";
 
 /** The open file that a snapshot is received into. */
 export interface PartialFile {

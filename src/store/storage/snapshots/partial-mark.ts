@@ -1,6 +1,6 @@
-import type { FileHandle, FileSystem } from "../file-system.js";
-import { bytesOfHex, hexOf } from "../sha256.js";
-import { readSmallFile } from "../small-file.js";
+import type { FileHandle, FileSystem } from "../file-system.ts";
+import { bytesOfHex, hexOf } from "../sha256.ts";
+import { readSmallFile } from "../small-file.ts";
 
 /**
  * A progress mark, which records how much of a partial snapshot is durable: one line with the

@@ -1,4 +1,4 @@
-import type { FileHandle } from "../file-system.js";
+import type { FileHandle } from "../file-system.ts";
 
 /**
  * Reads `length` bytes at `position` into a new array. Returns fewer only at the end of the file.

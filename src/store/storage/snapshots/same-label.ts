@@ -1,5 +1,5 @@
-import type { SnapshotLabel } from "@d-engine/core";
-import { sameBytes } from "../sha256.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { sameBytes } from "../sha256.ts";
 
 /** Whether two labels describe byte-identical files. */
 export function sameLabel(a: SnapshotLabel, b: SnapshotLabel): boolean {

@@ -1,10 +1,11 @@
-import type { LogId, SnapshotLabel } from "@d-engine/core";
-import { SerialQueue } from "../serial-queue.js";
-import { errnoOf, isNoSpace, naming } from "../storage-errors.js";
-import { writeChecksum } from "./checksum-file.js";
-import type { SnapshotContext } from "./snapshot-context.js";
-import { snapshotDiskFull } from "./snapshot-errors.js";
-import { checksumName, snapshotName } from "./snapshot-name.js";
+import type { LogId } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { SerialQueue } from "../serial-queue.ts";
+import { errnoOf, isNoSpace, naming } from "../storage-errors.ts";
+import { writeChecksum } from "./checksum-file.ts";
+import type { SnapshotContext } from "./snapshot-context.ts";
+import { snapshotDiskFull } from "./snapshot-errors.ts";
+import { checksumName, snapshotName } from "./snapshot-name.ts";
 
 /**
  * Tracks the complete snapshots in a directory. It publishes new ones, and deletes those beyond the

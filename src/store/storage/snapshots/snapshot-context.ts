@@ -1,5 +1,5 @@
-import type { FileSystem } from "../file-system.js";
-import type { NewSha256 } from "../sha256.js";
+import type { FileSystem } from "../file-system.ts";
+import type { NewSha256 } from "../sha256.ts";
 
 /**
  * Dependencies and settings shared by all parts of a snapshot store, with defaults already applied.

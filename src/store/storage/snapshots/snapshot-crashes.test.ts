@@ -1,10 +1,10 @@
-import type { SnapshotLabel } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { nodeSha256 } from "../node/node-sha256.js";
-import { sameBytes } from "../sha256.js";
-import { crashEverywhere } from "../testing/crash-points.js";
-import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.js";
-import { contentIn, contentOf, createSnapshot, idAt } from "../testing/snapshot-content.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { nodeSha256 } from "../node/node-sha256.ts";
+import { sameBytes } from "../sha256.ts";
+import { crashEverywhere } from "../testing/crash-points.ts";
+import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.ts";
+import { contentIn, contentOf, createSnapshot, idAt } from "../testing/snapshot-content.ts";
 
 const old = contentOf(1, 2000);
 const young = contentOf(2, 3000);

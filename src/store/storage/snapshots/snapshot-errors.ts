@@ -1,5 +1,6 @@
-import { EngineError, type LogId } from "@d-engine/core";
-import { FileDamage } from "../storage-errors.js";
+import { EngineError } from "../../../base/errors.ts";
+import type { LogId } from "../../../base/ids.ts";
+import { FileDamage } from "../storage-errors.ts";
 
 /** Returns the error for a damaged snapshot file, with advice. */
 export function snapshotCorruption(path: string, what: string): FileDamage {

@@ -1,11 +1,12 @@
-import type { SnapshotLabel, SnapshotStore } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { nodeSha256 } from "../node/node-sha256.js";
-import { hexOf, sameBytes } from "../sha256.js";
-import { commandEntries, type LogSession } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
-import { contentIn, contentOf, createSnapshot, idAt } from "../testing/snapshot-content.js";
-import { SYNC_BYTES } from "./snapshot-context.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
+import { nodeSha256 } from "../node/node-sha256.ts";
+import { hexOf, sameBytes } from "../sha256.ts";
+import { commandEntries, type LogSession } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
+import { contentIn, contentOf, createSnapshot, idAt } from "../testing/snapshot-content.ts";
+import { SYNC_BYTES } from "./snapshot-context.ts";
 
 const directory = "/data/snapshots";
 const name = "snapshot-0000000000000001-0000000000000020.pb";

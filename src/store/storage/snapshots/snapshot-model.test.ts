@@ -1,11 +1,12 @@
-import type { SnapshotLabel, SnapshotStore, SnapshotWriter } from "@d-engine/core";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { nodeSha256 } from "../node/node-sha256.js";
-import { hexOf } from "../sha256.js";
-import type { LogSession } from "../testing/log-session.js";
-import { SimulatedStorage } from "../testing/simulated-storage.js";
-import { contentIn, contentOf, idAt } from "../testing/snapshot-content.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore, SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
+import { nodeSha256 } from "../node/node-sha256.ts";
+import { hexOf } from "../sha256.ts";
+import type { LogSession } from "../testing/log-session.ts";
+import { SimulatedStorage } from "../testing/simulated-storage.ts";
+import { contentIn, contentOf, idAt } from "../testing/snapshot-content.ts";
 
 type Step =
   | { readonly kind: "create" | "receive" | "open"; readonly pick: number }

@@ -1,5 +1,6 @@
-import type { LogId, LogIndex, SnapshotLabel, Term } from "@d-engine/core";
-import { bytesOfHex, hexOf } from "../sha256.js";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import { bytesOfHex, hexOf } from "../sha256.ts";
 
 /**
  * File names in the `snapshots` directory. Terms and indexes have sixteen digits, so that names

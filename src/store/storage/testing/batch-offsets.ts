@@ -1,7 +1,7 @@
-import { tableCrc32 } from "../crc32.js";
-import { parseBatchHeader } from "../format/batch-header.js";
-import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.js";
-import { getSegmentRecord } from "../format/records.js";
+import { tableCrc32 } from "../crc32.ts";
+import { parseBatchHeader } from "../format/batch-header.ts";
+import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
+import { getSegmentRecord } from "../format/records.ts";
 
 /**
  * Returns the offsets of the valid batches in a segment, in order. With `ordinal`, returns only

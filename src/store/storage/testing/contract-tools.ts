@@ -1,5 +1,5 @@
-import type { StorageEngine } from "@d-engine/core";
-import type { LogSession } from "./log-session.js";
+import type { StorageEngine } from "../../../raft/ports/storage-engine.ts";
+import type { LogSession } from "./log-session.ts";
 
 /** A storage under test, from first open to disposal. */
 export interface LogStoreFixture {

@@ -1,6 +1,6 @@
-import type { LogSession } from "./log-session.js";
-import { seededRandom } from "./seeded-random.js";
-import { SimulatedStorage } from "./simulated-storage.js";
+import type { LogSession } from "./log-session.ts";
+import { seededRandom } from "./seeded-random.ts";
+import { SimulatedStorage } from "./simulated-storage.ts";
 
 /** A storage whose process crashes in the middle of a chosen disk operation. */
 export class CrashPoint {

@@ -1,8 +1,8 @@
-import type { Entry, LogIndex, NodeId, Term } from "@d-engine/core";
-import { NOOP } from "@d-engine/core";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import type { ContractTools, LogStoreFixture } from "./contract-tools.js";
-import { describeResets } from "./describe-resets.js";
+import type { LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import { type Entry, NOOP } from "../../../raft/entry.ts";
+import type { ContractTools, LogStoreFixture } from "./contract-tools.ts";
+import { describeResets } from "./describe-resets.ts";
 import {
   commandEntries,
   commandEntry,
@@ -10,7 +10,7 @@ import {
   hardStateOf,
   LogSession,
   openOptions,
-} from "./log-session.js";
+} from "./log-session.ts";
 
 /**
  * Vitest suite for the `StorageEngine` and `LogStore` contract. Every backend must pass it.

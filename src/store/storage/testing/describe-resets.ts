@@ -1,7 +1,7 @@
-import type { LogId, LogIndex, Term } from "@d-engine/core";
 import { expect, it } from "vitest";
-import type { ContractTools } from "./contract-tools.js";
-import { commandEntries, commandEntry, hardStateOf, type LogSession } from "./log-session.js";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import type { ContractTools } from "./contract-tools.ts";
+import { commandEntries, commandEntry, hardStateOf, type LogSession } from "./log-session.ts";
 
 /** Tests how installing a snapshot resets a log. Part of `describeLogStore`. */
 export function describeResets({ open, restart, fixture, forget }: ContractTools): void {

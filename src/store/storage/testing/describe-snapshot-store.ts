@@ -1,9 +1,11 @@
-import type { OpenedStorage, SnapshotLabel, SnapshotStore, SnapshotWriter } from "@d-engine/core";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { sameBytes } from "../sha256.js";
-import type { LogStoreFixture } from "./contract-tools.js";
-import { openOptions } from "./log-session.js";
-import { contentIn, contentOf, createSnapshot, idAt } from "./snapshot-content.js";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore, SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
+import type { OpenedStorage } from "../../../raft/ports/storage-engine.ts";
+import { sameBytes } from "../sha256.ts";
+import type { LogStoreFixture } from "./contract-tools.ts";
+import { openOptions } from "./log-session.ts";
+import { contentIn, contentOf, createSnapshot, idAt } from "./snapshot-content.ts";
 
 /**
  * Vitest suite for the `SnapshotStore` contract. Every storage with snapshots must pass it when set

@@ -1,4 +1,4 @@
-import { invariant } from "@d-engine/core";
+import { invariant } from "../../../base/invariant.ts";
 
 /** A disk operation, as passed to fault matchers and schedulers. */
 export interface DiskOperation {

@@ -1,17 +1,12 @@
+import type { BatchId, LogIndex, NodeId, Term } from "../../../base/ids.ts";
+import type { HardState } from "../../../raft/effects.ts";
+import type { Entry, Payload } from "../../../raft/entry.ts";
+import type { LogStore, LogWrite } from "../../../raft/ports/log-store.ts";
 import type {
-  BatchId,
-  Entry,
-  HardState,
-  LogIndex,
-  LogStore,
-  LogWrite,
-  NodeId,
   NodeIdentity,
   OpenedStorage,
   OpenStorageOptions,
-  Payload,
-  Term,
-} from "@d-engine/core";
+} from "../../../raft/ports/storage-engine.ts";
 
 /** A log write without its batch number. */
 export type SessionWrite = Partial<Omit<LogWrite, "batch">>;

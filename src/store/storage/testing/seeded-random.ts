@@ -1,4 +1,4 @@
-import type { Random } from "@d-engine/core";
+import type { Random } from "../../../base/ports/random.ts";
 
 /** A small seeded generator (mulberry32): the same seed gives the same numbers everywhere. */
 export function seededRandom(seed: number): Random {

@@ -1,5 +1,5 @@
-import type { Random } from "@d-engine/core";
-import type { SimulatedFile } from "./simulated-file.js";
+import type { Random } from "../../../base/ports/random.ts";
+import type { SimulatedFile } from "./simulated-file.ts";
 
 /**
  * One change to a directory's entries. A rename is a single change, even across two directories.

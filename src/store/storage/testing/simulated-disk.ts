@@ -1,9 +1,9 @@
-import type { Random } from "@d-engine/core";
-import type { FileSystem } from "../file-system.js";
-import { type DiskOperation, diskError } from "./disk-operation.js";
-import { SimulatedDirectory } from "./simulated-directory.js";
-import { SimulatedFile } from "./simulated-file.js";
-import { SimulatedFileSystem } from "./simulated-file-system.js";
+import type { Random } from "../../../base/ports/random.ts";
+import type { FileSystem } from "../file-system.ts";
+import { type DiskOperation, diskError } from "./disk-operation.ts";
+import { SimulatedDirectory } from "./simulated-directory.ts";
+import { SimulatedFile } from "./simulated-file.ts";
+import { SimulatedFileSystem } from "./simulated-file-system.ts";
 
 export interface SimulatedDiskOptions {
   /** A seeded generator that decides what survives a crash. */

@@ -5,11 +5,11 @@ import type {
   FileSystem,
   LockOutcome,
   OpenFileOptions,
-} from "../file-system.js";
-import { type DiskOperation, diskError } from "./disk-operation.js";
-import { SimulatedDirectory } from "./simulated-directory.js";
-import type { SimulatedDisk } from "./simulated-disk.js";
-import { SimulatedFile } from "./simulated-file.js";
+} from "../file-system.ts";
+import { type DiskOperation, diskError } from "./disk-operation.ts";
+import { SimulatedDirectory } from "./simulated-directory.ts";
+import type { SimulatedDisk } from "./simulated-disk.ts";
+import { SimulatedFile } from "./simulated-file.ts";
 
 /** One process's view of a `SimulatedDisk`. */
 export class SimulatedFileSystem implements FileSystem {

@@ -1,6 +1,6 @@
-import { Slab } from "@d-engine/codec";
-import type { Random } from "@d-engine/core";
-import { padToSector, SECTOR_BYTES } from "../format/log-format.js";
+import type { Random } from "../../../base/ports/random.ts";
+import { Slab } from "../../../wire/codec/slab.ts";
+import { padToSector, SECTOR_BYTES } from "../format/log-format.ts";
 
 /** Holds copies of overwritten bytes, most of which are needed only briefly. */
 const copies = new Slab(64 * 1024);

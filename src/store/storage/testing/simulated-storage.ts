@@ -1,12 +1,12 @@
-import type { OpenStorageOptions } from "@d-engine/core";
-import { tableCrc32 } from "../crc32.js";
-import { FileStorage } from "../file-storage.js";
-import { nodeSha256 } from "../node/node-sha256.js";
-import type { FileStorageOptions, FileStorageTuning } from "../storage-options.js";
-import { LogSession, openOptions } from "./log-session.js";
-import { ManualClock } from "./manual-clock.js";
-import { randomBytesOf, seededRandom } from "./seeded-random.js";
-import { SimulatedDisk, type SimulatedDiskOptions } from "./simulated-disk.js";
+import type { OpenStorageOptions } from "../../../raft/ports/storage-engine.ts";
+import { tableCrc32 } from "../crc32.ts";
+import { FileStorage } from "../file-storage.ts";
+import { nodeSha256 } from "../node/node-sha256.ts";
+import type { FileStorageOptions, FileStorageTuning } from "../storage-options.ts";
+import { LogSession, openOptions } from "./log-session.ts";
+import { ManualClock } from "./manual-clock.ts";
+import { randomBytesOf, seededRandom } from "./seeded-random.ts";
+import { SimulatedDisk, type SimulatedDiskOptions } from "./simulated-disk.ts";
 
 type Tuning = FileStorageTuning & Pick<FileStorageOptions, "segmentBytesMin">;
 

@@ -1,4 +1,6 @@
-import type { LogId, LogIndex, SnapshotLabel, SnapshotStore, Term } from "@d-engine/core";
+import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../raft/message.ts";
+import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
 
 export function idAt(index: number, term = 1): LogId {
   return { index: index as LogIndex, term: term as Term };

@@ -1,8 +1,8 @@
-import { CALL_STATUS } from "../call-status.js";
-import type { CallEnd } from "../call-types.js";
-import { H2_CODE } from "../http2/frame-types.js";
-import { HeaderList } from "../http2/header-list.js";
-import type { BrokenStream } from "../http2/http2-stream.js";
+import { CALL_STATUS } from "../call-status.ts";
+import type { CallEnd } from "../call-types.ts";
+import { H2_CODE } from "../http2/frame-types.ts";
+import { HeaderList } from "../http2/header-list.ts";
+import type { BrokenStream } from "../http2/http2-stream.ts";
 
 const nothing = new HeaderList([], false);
 

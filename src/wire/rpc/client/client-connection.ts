@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
-import { realTime } from "@d-engine/core";
-import { FRAME, H2_CODE, MEMBERS_PING_ID, PROBE_PING_ID, SETTING } from "../http2/frame-types.js";
-import type { HeaderFields } from "../http2/header-encoder.js";
-import { HeaderList } from "../http2/header-list.js";
-import { Http2Connection } from "../http2/http2-connection.js";
-import { Http2Stream, type StreamListener } from "../http2/http2-stream.js";
-import { WINDOW_BYTES } from "../http2/windows.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { FRAME, H2_CODE, MEMBERS_PING_ID, PROBE_PING_ID, SETTING } from "../http2/frame-types.ts";
+import type { HeaderFields } from "../http2/header-encoder.ts";
+import { HeaderList } from "../http2/header-list.ts";
+import { Http2Connection } from "../http2/http2-connection.ts";
+import { Http2Stream, type StreamListener } from "../http2/http2-stream.ts";
+import { WINDOW_BYTES } from "../http2/windows.ts";
 
 /** Receives a connection's state changes. */
 export interface ClientConnectionListener {

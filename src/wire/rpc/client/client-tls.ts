@@ -4,8 +4,9 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from "node:tls";
-import { EngineError, kindOfGiven, nameOfThrown } from "@d-engine/core";
-import { userPem } from "@d-engine/platform/internal";
+import { EngineError } from "../../../base/errors.ts";
+import { kindOfGiven, nameOfThrown } from "../../../base/thrown.ts";
+import { userPem } from "../../../platform/user-files/user-text.ts";
 
 /** TLS settings for a client. Certificates and keys are in PEM format. */
 export interface ClientTls {

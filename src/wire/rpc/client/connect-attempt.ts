@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
-import type { Timer } from "@d-engine/core";
-import { quietTimer } from "../http2/timers.js";
-import { ClientConnection, type ClientConnectionListener } from "./client-connection.js";
-import type { TlsContext } from "./client-tls.js";
-import { dialSocket } from "./dial-socket.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { quietTimer } from "../http2/timers.ts";
+import { ClientConnection, type ClientConnectionListener } from "./client-connection.ts";
+import type { TlsContext } from "./client-tls.ts";
+import { dialSocket } from "./dial-socket.ts";
 
 /** Why a connection attempt failed. */
 export interface FailedAttempt {

@@ -1,9 +1,9 @@
 import { connect, isIP, type NetConnectOpts, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { thisPlatform } from "@d-engine/platform";
-import { isSocket, parseHostPort } from "../endpoints.js";
-import type { TlsContext } from "./client-tls.js";
-import { lookup } from "./host-lookup.js";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { isSocket, parseHostPort } from "../endpoints.ts";
+import type { TlsContext } from "./client-tls.ts";
+import { lookup } from "./host-lookup.ts";
 
 /** A socket that has started connecting. */
 export interface DialedSocket {

@@ -1,7 +1,7 @@
 import dns from "node:dns";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { lookup } from "./host-lookup.js";
+import { lookup } from "./host-lookup.ts";
 
 it("uses the previous address only while a lookup is slow", async () => {
   const system = vi.spyOn(dns.promises, "lookup");

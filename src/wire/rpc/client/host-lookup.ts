@@ -1,6 +1,6 @@
 import dns, { type LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
-import { realTime } from "@d-engine/core";
+import { realTime } from "../../../base/timing/real-time.ts";
 
 type Found = LookupAddress | LookupAddress[];
 

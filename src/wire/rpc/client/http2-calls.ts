@@ -1,13 +1,13 @@
 import type { Socket } from "node:net";
-import { realTime } from "@d-engine/core";
-import { CALL_STATUS } from "../call-status.js";
-import type { CallChannel, CallEnd, CallListener, CallStart, OpenCall } from "../call-types.js";
-import { localStatus, untouched } from "./call-result.js";
-import type { ClientConnection } from "./client-connection.js";
-import type { TlsContext } from "./client-tls.js";
-import { ConnectAttempt, type FailedAttempt } from "./connect-attempt.js";
-import { Keepalive, type KeepaliveOptions } from "./keepalive.js";
-import { type CallOwner, OutgoingCall } from "./outgoing-call.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { CALL_STATUS } from "../call-status.ts";
+import type { CallChannel, CallEnd, CallListener, CallStart, OpenCall } from "../call-types.ts";
+import { localStatus, untouched } from "./call-result.ts";
+import type { ClientConnection } from "./client-connection.ts";
+import type { TlsContext } from "./client-tls.ts";
+import { ConnectAttempt, type FailedAttempt } from "./connect-attempt.ts";
+import { Keepalive, type KeepaliveOptions } from "./keepalive.ts";
+import { type CallOwner, OutgoingCall } from "./outgoing-call.ts";
 
 /** Options for `Http2Calls`. @internal */
 export interface Http2CallsOptions extends KeepaliveOptions {

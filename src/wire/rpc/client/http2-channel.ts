@@ -1,9 +1,9 @@
-import type { CallEnd, CallListener, CallStart, NodeChannel, OpenCall } from "../call-types.js";
-import { quietTimer, startTimer } from "../http2/timers.js";
-import type { TlsContext, TlsSource } from "./client-tls.js";
-import { Http2Calls } from "./http2-calls.js";
-import { whyNoConnection } from "./no-connection.js";
-import { tlsFailure } from "./tls-failure.js";
+import type { CallEnd, CallListener, CallStart, NodeChannel, OpenCall } from "../call-types.ts";
+import { quietTimer, startTimer } from "../http2/timers.ts";
+import type { TlsContext, TlsSource } from "./client-tls.ts";
+import { Http2Calls } from "./http2-calls.ts";
+import { whyNoConnection } from "./no-connection.ts";
+import { tlsFailure } from "./tls-failure.ts";
 
 /** Options for a client's channel to one node. */
 export interface ChannelOptions {

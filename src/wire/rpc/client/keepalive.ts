@@ -1,5 +1,5 @@
-import { realTime } from "@d-engine/core";
-import type { ClientConnection } from "./client-connection.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import type { ClientConnection } from "./client-connection.ts";
 
 /** Keepalive and idle settings for a connection. @internal */
 export interface KeepaliveOptions {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { whyNoConnection } from "./no-connection.js";
+import { whyNoConnection } from "./no-connection.ts";
 
 const told = (reason: string) =>
   `No connection established. Last error: ${reason}. Resolution note: `;

@@ -1,15 +1,17 @@
-import { realTime, type Timer, timerMsMax } from "@d-engine/core";
-import { CALL_STATUS } from "../call-status.js";
-import type { CallEnd, CallListener, CallStart } from "../call-types.js";
-import { COMPRESSION_HEADER, Compressor } from "../http2/compressor.js";
-import { H2_CODE } from "../http2/frame-types.js";
-import type { HeaderFields } from "../http2/header-encoder.js";
-import type { HeaderList } from "../http2/header-list.js";
-import type { BrokenStream, Http2Stream, StreamListener } from "../http2/http2-stream.js";
-import { type BadMessage, MessageReader } from "../http2/message-reader.js";
-import { startTimer } from "../http2/timers.js";
-import { endOfHeaders, localStatus, statusOfReset } from "./call-result.js";
-import type { ClientConnection } from "./client-connection.js";
+import { timerMsMax } from "../../../base/long-timer.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { CALL_STATUS } from "../call-status.ts";
+import type { CallEnd, CallListener, CallStart } from "../call-types.ts";
+import { COMPRESSION_HEADER, Compressor } from "../http2/compressor.ts";
+import { H2_CODE } from "../http2/frame-types.ts";
+import type { HeaderFields } from "../http2/header-encoder.ts";
+import type { HeaderList } from "../http2/header-list.ts";
+import type { BrokenStream, Http2Stream, StreamListener } from "../http2/http2-stream.ts";
+import { type BadMessage, MessageReader } from "../http2/message-reader.ts";
+import { startTimer } from "../http2/timers.ts";
+import { endOfHeaders, localStatus, statusOfReset } from "./call-result.ts";
+import type { ClientConnection } from "./client-connection.ts";
 
 /** The channel operations that an outgoing call needs. */
 export interface CallOwner {

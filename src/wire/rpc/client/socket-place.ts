@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import { thisPlatform } from "@d-engine/platform";
-import { filesSync } from "@d-engine/platform/internal";
+import { thisPlatform } from "../../../platform/this-platform.ts";
+import { filesSync } from "../../../platform/threads/files-sync.ts";
 
 const scheme = "unix:";
 

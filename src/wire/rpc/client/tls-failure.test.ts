@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { tlsFailure } from "./tls-failure.js";
+import { tlsFailure } from "./tls-failure.ts";
 
 const told = (reason: string) =>
   `No connection established. Last error: ${reason}. Resolution note: `;

@@ -1,4 +1,4 @@
-import { lastError } from "./no-connection.js";
+import { lastError } from "./no-connection.ts";
 
 const untrusted = /self.signed|unable to (?:get|verify)/i;
 

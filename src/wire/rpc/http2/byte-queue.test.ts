@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { ByteQueue } from "./byte-queue.js";
+import { ByteQueue } from "./byte-queue.ts";
 
 it("returns the bytes in order, whatever the chunk sizes", async () => {
   const size = fc.oneof(fc.nat(9), fc.nat(20_000));

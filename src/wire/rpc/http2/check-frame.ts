@@ -1,6 +1,6 @@
-import { ConnectionFault, protocolFault, sizeFault } from "./connection-fault.js";
-import { FLAG, FRAME, H2_CODE, WINDOW_BYTES_MAX } from "./frame-types.js";
-import { withoutPadding } from "./padding.js";
+import { ConnectionFault, protocolFault, sizeFault } from "./connection-fault.ts";
+import { FLAG, FRAME, H2_CODE, WINDOW_BYTES_MAX } from "./frame-types.ts";
+import { withoutPadding } from "./padding.ts";
 
 /** Maximum entries per SETTINGS frame. Each may affect every stream, and only six exist. */
 const settingsMax = 32;

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { gunzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { Compressor } from "./compressor.js";
+import { Compressor } from "./compressor.ts";
 
 const text = (bytes: number) => Buffer.alloc(bytes, "word ");
 

@@ -1,6 +1,6 @@
-import { gzip } from "@d-engine/platform/internal";
-import type { Http2Stream } from "./http2-stream.js";
-import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
+import { gzip } from "../../../platform/threads/compute.ts";
+import type { Http2Stream } from "./http2-stream.ts";
+import { MESSAGE_PREFIX_BYTES } from "./message-reader.ts";
 
 /**
  * Both ends of a call send this header if they want long messages compressed. Its value is the size of the

@@ -1,4 +1,4 @@
-import { realTime } from "@d-engine/core";
+import { realTime } from "../../../base/timing/real-time.ts";
 
 /** Minimum interval between warnings, so that a recurring bug cannot flood stderr. */
 const warnEveryMs = 10_000;

@@ -1,4 +1,4 @@
-import { H2_CODE, type H2Code } from "./frame-types.js";
+import { H2_CODE, type H2Code } from "./frame-types.ts";
 
 /** An internal error is never the peer's fault. */
 type FaultCode = Exclude<H2Code, typeof H2_CODE.internalError>;

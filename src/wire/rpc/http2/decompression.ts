@@ -1,4 +1,4 @@
-import { realTime } from "@d-engine/core";
+import { realTime } from "../../../base/timing/real-time.ts";
 
 /** The supported `grpc-encoding` values besides `identity`. A Map, since names are untrusted. */
 export const DECOMPRESSORS: ReadonlyMap<string, "inflate" | "gunzip"> = new Map([

@@ -1,5 +1,5 @@
-import { ConnectionFault } from "./connection-fault.js";
-import { FLAG, H2_CODE } from "./frame-types.js";
+import { ConnectionFault } from "./connection-fault.ts";
+import { FLAG, H2_CODE } from "./frame-types.ts";
 
 /** A complete, still encoded field block. */
 export interface FieldBlock {

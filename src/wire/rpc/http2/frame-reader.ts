@@ -1,5 +1,5 @@
-import { ConnectionFault } from "./connection-fault.js";
-import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_BYTES, H2_CODE } from "./frame-types.js";
+import { ConnectionFault } from "./connection-fault.ts";
+import { FRAME_HEADER_BYTES, FRAME_PAYLOAD_BYTES, H2_CODE } from "./frame-types.ts";
 
 /** Called for each frame. The payload is a view of the received bytes, which are never modified. */
 export type FrameListener = (type: number, flags: number, stream: number, payload: Buffer) => void;

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { setImmediate as turn } from "node:timers/promises";
-import { realTime } from "@d-engine/core";
 import { createClock } from "@sinonjs/fake-timers";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { FRAME } from "./frame-types.js";
-import { FrameWriter } from "./frame-writer.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { FRAME } from "./frame-types.ts";
+import { FrameWriter } from "./frame-writer.ts";
 
 it("flushes the frames of one event-loop iteration together, without copying large payloads", async () => {
   const socket = new PassThrough();

@@ -1,14 +1,15 @@
 import type { Socket } from "node:net";
-import { realTime, type Timer } from "@d-engine/core";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
 import {
   FLAG,
   FRAME,
   FRAME_HEADER_BYTES,
   FRAME_PAYLOAD_BYTES,
   type H2Code,
-} from "./frame-types.js";
-import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
-import { quietTimer } from "./timers.js";
+} from "./frame-types.ts";
+import { MESSAGE_PREFIX_BYTES } from "./message-reader.ts";
+import { quietTimer } from "./timers.ts";
 
 /** Pieces up to this size are copied, which is cheaper than writing another chunk. */
 const pieceCopiedBytesMax = 2_048;

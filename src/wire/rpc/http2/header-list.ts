@@ -1,5 +1,5 @@
-import type { ReceivedHeaders } from "../call-types.js";
-import type { HeaderField } from "./static-table.js";
+import type { ReceivedHeaders } from "../call-types.ts";
+import type { HeaderField } from "./static-table.ts";
 
 const none: readonly never[] = [];
 

@@ -1,8 +1,8 @@
-import { ConnectionFault } from "./connection-fault.js";
-import { H2_CODE } from "./frame-types.js";
-import type { HeaderList } from "./header-list.js";
-import { decodeHuffman } from "./huffman.js";
-import { type HeaderField, STATIC_TABLE } from "./static-table.js";
+import { ConnectionFault } from "./connection-fault.ts";
+import { H2_CODE } from "./frame-types.ts";
+import type { HeaderList } from "./header-list.ts";
+import { decodeHuffman } from "./huffman.ts";
+import { type HeaderField, STATIC_TABLE } from "./static-table.ts";
 
 /** The per-field overhead in table and header list sizes (RFC 7541, section 4.1). */
 const fieldOverheadBytes = 32;

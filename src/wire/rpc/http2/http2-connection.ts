@@ -1,10 +1,11 @@
 import type { Socket } from "node:net";
-import { realTime, type Timer } from "@d-engine/core";
-import { checkFrame } from "./check-frame.js";
-import { reportConnectionError } from "./connection-errors.js";
-import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.js";
-import { type FieldBlock, FieldBlockAssembler } from "./field-block-assembler.js";
-import { FrameReader } from "./frame-reader.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { checkFrame } from "./check-frame.ts";
+import { reportConnectionError } from "./connection-errors.ts";
+import { ConnectionFault, protocolFault, windowFault } from "./connection-fault.ts";
+import { type FieldBlock, FieldBlockAssembler } from "./field-block-assembler.ts";
+import { FrameReader } from "./frame-reader.ts";
 import {
   FLAG,
   FRAME,
@@ -15,18 +16,18 @@ import {
   SETTING,
   WINDOW_BYTES_DEFAULT,
   WINDOW_BYTES_MAX,
-} from "./frame-types.js";
-import { FrameWriter } from "./frame-writer.js";
-import { HeaderEncoder, type HeaderFields } from "./header-encoder.js";
-import type { HeaderList } from "./header-list.js";
-import { HpackDecoder } from "./hpack-decoder.js";
-import type { BrokenStream, Http2Stream, StreamOwner } from "./http2-stream.js";
-import { withoutPadding } from "./padding.js";
-import { ReceiveWindow } from "./receive-window.js";
-import { Sending } from "./sending.js";
-import type { HeaderField } from "./static-table.js";
-import { quietTimer } from "./timers.js";
-import { WINDOW_BYTES } from "./windows.js";
+} from "./frame-types.ts";
+import { FrameWriter } from "./frame-writer.ts";
+import { HeaderEncoder, type HeaderFields } from "./header-encoder.ts";
+import type { HeaderList } from "./header-list.ts";
+import { HpackDecoder } from "./hpack-decoder.ts";
+import type { BrokenStream, Http2Stream, StreamOwner } from "./http2-stream.ts";
+import { withoutPadding } from "./padding.ts";
+import { ReceiveWindow } from "./receive-window.ts";
+import { Sending } from "./sending.ts";
+import type { HeaderField } from "./static-table.ts";
+import { quietTimer } from "./timers.ts";
+import { WINDOW_BYTES } from "./windows.ts";
 
 /** The settings that differ between the client and server sides of a connection. @internal */
 export interface ConnectionSides<Headers extends HeaderList> {

@@ -1,9 +1,9 @@
-import { realTime } from "@d-engine/core";
-import { FLAG, FRAME, H2_CODE, type H2Code } from "./frame-types.js";
-import type { FrameWriter } from "./frame-writer.js";
-import type { HeaderFields } from "./header-encoder.js";
-import type { HeaderList } from "./header-list.js";
-import { MESSAGE_PREFIX_BYTES } from "./message-reader.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { FLAG, FRAME, H2_CODE, type H2Code } from "./frame-types.ts";
+import type { FrameWriter } from "./frame-writer.ts";
+import type { HeaderFields } from "./header-encoder.ts";
+import type { HeaderList } from "./header-list.ts";
+import { MESSAGE_PREFIX_BYTES } from "./message-reader.ts";
 
 /** Describes how a stream ended prematurely. @internal */
 export interface BrokenStream {

@@ -1,8 +1,8 @@
 import { deflateSync, gzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { grpcFrame } from "../../../server/test/raw-socket.js";
-import { MessageReader } from "./message-reader.js";
+import { grpcFrame } from "../../../../test/server/raw-socket.ts";
+import { MessageReader } from "./message-reader.ts";
 
 /** Returns a listener that records a reader's events in order. */
 function listen(): {

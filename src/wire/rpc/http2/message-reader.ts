@@ -1,8 +1,8 @@
 import { constants } from "node:buffer";
-import { realTime } from "@d-engine/core";
-import { decompress } from "@d-engine/platform/internal";
-import { ByteQueue } from "./byte-queue.js";
-import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { decompress } from "../../../platform/threads/compute.ts";
+import { ByteQueue } from "./byte-queue.ts";
+import { ACCEPTED_ENCODINGS, DECOMPRESSORS, queueDecompression } from "./decompression.ts";
 
 /** Each gRPC message starts with a one-byte compressed flag and a four-byte length. @internal */
 export const MESSAGE_PREFIX_BYTES = 5;

@@ -1,5 +1,5 @@
-import { protocolFault } from "./connection-fault.js";
-import { FLAG } from "./frame-types.js";
+import { protocolFault } from "./connection-fault.ts";
+import { FLAG } from "./frame-types.ts";
 
 /** Strips the padding and any priority fields from a frame payload. */
 export function withoutPadding(payload: Buffer, flags: number, mayHavePriority: boolean): Buffer {

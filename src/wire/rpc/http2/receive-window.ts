@@ -1,7 +1,7 @@
-import { FRAME } from "./frame-types.js";
-import type { FrameWriter } from "./frame-writer.js";
-import type { Http2Stream } from "./http2-stream.js";
-import { WINDOW_BYTES } from "./windows.js";
+import { FRAME } from "./frame-types.ts";
+import type { FrameWriter } from "./frame-writer.ts";
+import type { Http2Stream } from "./http2-stream.ts";
+import { WINDOW_BYTES } from "./windows.ts";
 
 /** Credit is returned in increments of at least this size, to save frames. */
 const portionBytes = WINDOW_BYTES / 4;

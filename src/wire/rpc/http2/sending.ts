@@ -1,8 +1,8 @@
-import { realTime } from "@d-engine/core";
-import { windowFault } from "./connection-fault.js";
-import { FRAME_PAYLOAD_BYTES, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from "./frame-types.js";
-import type { FrameWriter } from "./frame-writer.js";
-import type { Http2Stream } from "./http2-stream.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { windowFault } from "./connection-fault.ts";
+import { FRAME_PAYLOAD_BYTES, WINDOW_BYTES_DEFAULT, WINDOW_BYTES_MAX } from "./frame-types.ts";
+import type { FrameWriter } from "./frame-writer.ts";
+import type { Http2Stream } from "./http2-stream.ts";
 
 /** Sends DATA frames round-robin across streams, subject to flow control and backpressure. */
 export class Sending {

@@ -1,4 +1,6 @@
-import { type RealTimer, realTime, startLongTimer, type Timer } from "@d-engine/core";
+import { startLongTimer } from "../../../base/long-timer.ts";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { type RealTimer, realTime } from "../../../base/timing/real-time.ts";
 
 /** Starts a timer of any length that keeps the process alive. */
 export function startTimer(delayMs: number, callback: () => void): Timer {

@@ -1,8 +1,8 @@
-import { realTime } from "@d-engine/core";
-import { H2_CODE } from "../http2/frame-types.js";
-import type { Http2Stream } from "../http2/http2-stream.js";
-import { WINDOW_BYTES } from "../http2/windows.js";
-import type { ServerConnection } from "./server-connection.js";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { H2_CODE } from "../http2/frame-types.ts";
+import type { Http2Stream } from "../http2/http2-stream.ts";
+import { WINDOW_BYTES } from "../http2/windows.ts";
+import type { ServerConnection } from "./server-connection.ts";
 
 /** The timeouts and limits enforced on each connection. */
 export interface ConnectionLimits {

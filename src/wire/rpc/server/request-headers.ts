@@ -1,5 +1,5 @@
-import { HeaderList } from "../http2/header-list.js";
-import type { HeaderField } from "../http2/static-table.js";
+import { HeaderList } from "../http2/header-list.ts";
+import type { HeaderField } from "../http2/static-table.ts";
 
 /** The headers that opened a stream. */
 export class RequestHeaders extends HeaderList {

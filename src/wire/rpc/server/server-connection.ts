@@ -1,13 +1,15 @@
 import type { Socket } from "node:net";
-import { realTime, type Timer, TokenBucket } from "@d-engine/core";
-import { ConnectionFault } from "../http2/connection-fault.js";
-import { FRAME, H2_CODE, type H2Code, MEMBERS_PING_ID, SETTING } from "../http2/frame-types.js";
-import { Http2Connection } from "../http2/http2-connection.js";
-import { type BrokenStream, Http2Stream, type StreamListener } from "../http2/http2-stream.js";
-import { quietTimer } from "../http2/timers.js";
-import { WINDOW_BYTES } from "../http2/windows.js";
-import { HTTP1_REFUSAL, Preface, startsHttp1 } from "./preface.js";
-import { RequestHeaders } from "./request-headers.js";
+import type { Timer } from "../../../base/ports/clock.ts";
+import { realTime } from "../../../base/timing/real-time.ts";
+import { TokenBucket } from "../../../base/timing/token-bucket.ts";
+import { ConnectionFault } from "../http2/connection-fault.ts";
+import { FRAME, H2_CODE, type H2Code, MEMBERS_PING_ID, SETTING } from "../http2/frame-types.ts";
+import { Http2Connection } from "../http2/http2-connection.ts";
+import { type BrokenStream, Http2Stream, type StreamListener } from "../http2/http2-stream.ts";
+import { quietTimer } from "../http2/timers.ts";
+import { WINDOW_BYTES } from "../http2/windows.ts";
+import { HTTP1_REFUSAL, Preface, startsHttp1 } from "./preface.ts";
+import { RequestHeaders } from "./request-headers.ts";
 
 const idsMax = 256;
 const streamIdMax = 2 ** 31 - 1;

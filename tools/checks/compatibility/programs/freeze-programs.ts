@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import type { Files } from "../frozen-files.js";
+import type { Files } from "../frozen-files.ts";
 
 /** The pages whose blocks are run or checked, as in `tools/checks/readme/pages.ts`. */
 const pages = /^(?:README|docs\/(?!api\/).+|deploy\/.+|packages\/[\w-]+\/README)\.md$/;

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { type Block, blocksOf } from "../../readme/blocks.js";
-import { listPages, readBlocks } from "../../readme/pages.js";
-import { findRefused } from "../../readme/refused.js";
-import { Rehearsal } from "../../readme/rehearsal.js";
-import { exists, readText } from "../../tidy/checkout.js";
-import { corrections } from "./corrections.js";
-import { type Release, readReleases } from "./releases.js";
-import { compileExamples, exampleFiles, ONLY_TYPE_CHECKED, runExample } from "./run-example.js";
-import { changedExamples, goneFrom } from "./standing.js";
+import { type Block, blocksOf } from "../../readme/blocks.ts";
+import { listPages, readBlocks } from "../../readme/pages.ts";
+import { findRefused } from "../../readme/refused.ts";
+import { Rehearsal } from "../../readme/rehearsal.ts";
+import { exists, readText } from "../../tidy/checkout.ts";
+import { corrections } from "./corrections.ts";
+import { type Release, readReleases } from "./releases.ts";
+import { compileExamples, exampleFiles, ONLY_TYPE_CHECKED, runExample } from "./run-example.ts";
+import { changedExamples, goneFrom } from "./standing.ts";
 
 // Runs each released program once: not if an earlier release has the same code, and not if
 // `tools/checks/readme.test.ts` or the tests of `examples/` run it.

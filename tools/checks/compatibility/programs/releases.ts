@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { readFrozen } from "../frozen-files.js";
+import { readFrozen } from "../frozen-files.ts";
 import { VERSIONS } from "../releases.mjs";
-import { type Correction, correct } from "./corrections.js";
+import { type Correction, correct } from "./corrections.ts";
 
 /** The files that `freeze-programs.ts` recorded for one release. */
 export interface Release {

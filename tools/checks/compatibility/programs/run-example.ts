@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { compileFolder } from "../../readme/compile-folder.js";
-import type { Release } from "./releases.js";
+import { compileFolder } from "../../readme/compile-folder.ts";
+import type { Release } from "./releases.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const vitest = join(root, "node_modules/vitest/vitest.mjs");

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { blocksOf } from "../../readme/blocks.js";
-import { correct } from "./corrections.js";
-import { changedExamples, goneFrom } from "./standing.js";
+import { blocksOf } from "../../readme/blocks.ts";
+import { correct } from "./corrections.ts";
+import { changedExamples, goneFrom } from "./standing.ts";
 
 const fence = (info: string, code = "x") => `\`\`\`${info}\n${code}\n\`\`\`\n`;
 const linesGone = (present: string, earlier: string) =>

@@ -1,5 +1,5 @@
-import { type Block, type Scene, scenesOf } from "../../readme/blocks.js";
-import { sourceFile } from "../../tidy/source.js";
+import { type Block, type Scene, scenesOf } from "../../readme/blocks.ts";
+import { sourceFile } from "../../tidy/source.ts";
 
 /**
  * Returns the released blocks that no current page has, together with the rest of their scenes.

@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { serveCalls } from "@d-engine/harness/serve-calls";
+import { serveCalls } from "../../../harness/serve-calls.ts";
 import { openQueues } from "./app-queues.mjs";
 import { openMixedQueue } from "./app-steps.mjs";
 
@@ -18,7 +18,7 @@ const require = createRequire(join(checkout, hasLib ? "." : "tools", "package.js
 const load = (name) => (hasLib ? require(name) : import(pathToFileURL(require.resolve(name)).href));
 /** @type {typeof import("d-engine")} */
 const { EmbeddedEngine, SharedEngine } = await load("d-engine");
-/** @type {typeof import("@d-engine/coordination")} */
+/** @type {typeof import("../../../../src/coordination/index.ts")} */
 const { acquireLock, channel, counter, tryLock } = await load(
   `${hasLib ? "" : "@"}d-engine/coordination`,
 );

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { CalledProcess } from "@d-engine/harness";
+import { CalledProcess } from "../../../harness/index.ts";
 import type { commands } from "./app-main.mjs";
 
 /** A write that was acknowledged to the application. */

@@ -3,7 +3,7 @@
 /**
  * Opens one `queue()` queue and one BullMQ queue for `app-main.mjs`, behind the same interface.
  *
- * @param {import("../stored-data/job-content.js").JobPackages} packages
+ * @param {import("../stored-data/job-content.ts").JobPackages} packages
  * @param {import("d-engine").EngineClient} client
  */
 export function openQueues({ queue, bullmq, bullmqBackend }, client) {

@@ -1,9 +1,9 @@
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ROOT, until } from "@d-engine/harness";
-import { runTool } from "../../packages/run-tool.js";
-import { AppProcess } from "./app-process.js";
+import { ROOT, until } from "../../../harness/index.ts";
+import { runTool } from "../../packages/run-tool.ts";
+import { AppProcess } from "./app-process.ts";
 
 const waitMsMax = 15_000;
 

@@ -1,14 +1,14 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
 import { beforeAll, describe, type ExpectStatic, expect, test } from "vitest";
-import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
-import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.js";
-import { isBeforeRelease } from "../../thorough.js";
+import { DIRECTORY_FORMAT } from "../../../../src/store/storage/directory/identity-file.ts";
+import { buildOf, commitOf } from "../../../faults/chaos/versions/old-build.ts";
+import { ROOT } from "../../../harness/index.ts";
+import { isBeforeRelease } from "../../thorough.ts";
 import { RELEASES } from "../releases.mjs";
-import { storedFormat } from "../stored-data/stored-format.js";
-import type { AppProcess } from "./app-process.js";
-import { agreedHost, MixedDirectory, moreWrites, type Version } from "./mixed-directory.js";
+import { storedFormat } from "../stored-data/stored-format.ts";
+import type { AppProcess } from "./app-process.ts";
+import { agreedHost, MixedDirectory, moreWrites, type Version } from "./mixed-directory.ts";
 
 // Runs each release and this checkout on one data directory. The tests use only the public API and the
 // CLI and inspect only the directory's format, so they do not depend on how it is locked.

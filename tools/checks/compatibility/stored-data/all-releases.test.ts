@@ -1,6 +1,6 @@
-import { isBeforeRelease } from "../../thorough.js";
+import { isBeforeRelease } from "../../thorough.ts";
 import { FORMAT_CHANGES, VERSIONS } from "../releases.mjs";
-import { describeFixture, FIXTURES, isQuick } from "./fixture-tests.js";
+import { describeFixture, FIXTURES, isQuick } from "./fixture-tests.ts";
 
 // Of the releases that have a kind of fixture, an ordinary run takes only the oldest and the last.
 const oldest = FIXTURES.filter((one) => one === FIXTURES.find(({ name }) => name === one.name));

@@ -1,13 +1,11 @@
 import { readFileSync } from "node:fs";
-import { stringToKey } from "@d-engine/codec";
-import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { KvSnapshotReader, visibleLease } from "@d-engine/kv";
-import {
-  encryptedSource,
-  withoutSeal,
-} from "../../../../packages/backup/src/format/backup-file.js";
-import { readSnapshot } from "../../../../packages/backup/src/format/read-snapshot.js";
-import { recordText } from "./store-content.js";
+import { encryptedSource, withoutSeal } from "../../../../src/member/backup/format/backup-file.ts";
+import { readSnapshot } from "../../../../src/member/backup/format/read-snapshot.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../../src/raft/ports/state-machine.ts";
+import { visibleLease } from "../../../../src/store/kv/leases/lease.ts";
+import { KvSnapshotReader } from "../../../../src/store/kv/snapshot/store-reader.ts";
+import { stringToKey } from "../../../../src/wire/codec/key-string.ts";
+import { recordText } from "./store-content.ts";
 
 /** A key that a restore must keep until `endsMs`, a Unix time that may be infinite. */
 export interface BackupKey {

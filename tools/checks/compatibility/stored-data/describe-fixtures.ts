@@ -1,15 +1,15 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "@d-engine/client";
-import { freePort } from "@d-engine/harness";
-import * as packages from "d-engine";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { readBackupKeys } from "./backup-keys.js";
-import { readEtcdContent } from "./etcd-content.js";
-import { runCommand } from "./run-command.js";
-import { readContent, readOwnKeys, type StoreContent } from "./store-content.js";
-import { hasCheckpoint, storedFormat } from "./stored-format.js";
+import { connect } from "../../../../src/client/index.ts";
+import * as packages from "../../../../src/index.ts";
+import { freePort } from "../../../harness/index.ts";
+import { readBackupKeys } from "./backup-keys.ts";
+import { readEtcdContent } from "./etcd-content.ts";
+import { runCommand } from "./run-command.ts";
+import { readContent, readOwnKeys, type StoreContent } from "./store-content.ts";
+import { hasCheckpoint, storedFormat } from "./stored-format.ts";
 import {
   countSystemRecords,
   type Expectation,
@@ -23,7 +23,7 @@ import {
   SMALL,
   startNodes,
   unpackNodes,
-} from "./stored-nodes.js";
+} from "./stored-nodes.ts";
 
 /** Lease time advances only while a node runs, not while the fixture sits in the repository. */
 const passedMsMax = 600_000;

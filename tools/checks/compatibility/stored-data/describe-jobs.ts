@@ -1,12 +1,12 @@
 import * as bullmq from "bullmq";
-import { EmbeddedEngine, type EngineClient } from "d-engine";
-import { bullmqBackend } from "d-engine/adapters/bullmq";
-import { type Queue, queue } from "d-engine/jobs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { Fixture } from "./describe-fixtures.js";
-import { dataOf, HOUR_MS, NO_REDIS, readJobs, resultOf } from "./job-content.js";
-import { runCommand } from "./run-command.js";
-import { locksReleased } from "./stored-nodes.js";
+import { bullmqBackend } from "../../../../src/adapters/bullmq/index.ts";
+import { EmbeddedEngine, type EngineClient } from "../../../../src/index.ts";
+import { type Queue, queue } from "../../../../src/jobs/index.ts";
+import { Fixture } from "./describe-fixtures.ts";
+import { dataOf, HOUR_MS, NO_REDIS, readJobs, resultOf } from "./job-content.ts";
+import { runCommand } from "./run-command.ts";
+import { locksReleased } from "./stored-nodes.ts";
 
 /** By then every delay and backoff is over. */
 const nextDayMs = 24 * HOUR_MS;

@@ -1,11 +1,11 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { EmbeddedEngine } from "d-engine";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { unpackDirectory } from "./packed-directory.js";
-import { runCommand } from "./run-command.js";
-import { readExpectation, SMALL } from "./stored-nodes.js";
+import { EmbeddedEngine } from "../../../../src/index.ts";
+import { unpackDirectory } from "./packed-directory.ts";
+import { runCommand } from "./run-command.ts";
+import { readExpectation, SMALL } from "./stored-nodes.ts";
 
 const shared = ["original 1", "original 2"];
 

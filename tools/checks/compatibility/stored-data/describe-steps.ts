@@ -1,17 +1,17 @@
 import { basename } from "node:path";
-import type { EngineClient } from "d-engine";
-import { queue } from "d-engine/jobs";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
-import { Fixture } from "./describe-fixtures.js";
-import { UNRECEIVED } from "./fill-steps.js";
-import { HOUR_MS } from "./job-content.js";
+import type { EngineClient } from "../../../../src/index.ts";
+import { queue } from "../../../../src/jobs/index.ts";
+import { Fixture } from "./describe-fixtures.ts";
+import { UNRECEIVED } from "./fill-steps.ts";
+import { HOUR_MS } from "./job-content.ts";
 import {
   openStepQueues,
   readOutput,
   readSteps,
   type StepQueues,
   stepHandler,
-} from "./step-handlers.js";
+} from "./step-handlers.ts";
 
 const patience = { timeoutMs: 20_000 };
 

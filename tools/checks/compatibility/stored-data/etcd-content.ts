@@ -1,4 +1,4 @@
-import type { Login } from "./stored-nodes.js";
+import type { Login } from "./stored-nodes.ts";
 
 const password = "correct horse";
 const ttlSeconds = 10 * 24 * 3_600;

@@ -3,11 +3,12 @@
  * so the process must be killed afterwards. `describe-jobs.ts` runs what is unfinished, also in the
  * fixtures of earlier releases: give new kinds of jobs queues of their own.
  */
-import { until } from "@d-engine/harness";
+
 import type { Job } from "bullmq";
-import type { EngineClient } from "d-engine";
-import type { AddOptions } from "d-engine/jobs";
-import { dataOf, HOUR_MS, type JobPackages, NO_REDIS, resultOf } from "./job-content.js";
+import type { EngineClient } from "../../../../src/index.ts";
+import type { AddOptions } from "../../../../src/jobs/index.ts";
+import { until } from "../../../harness/index.ts";
+import { dataOf, HOUR_MS, type JobPackages, NO_REDIS, resultOf } from "./job-content.ts";
 
 const dayMs = 24 * HOUR_MS;
 

@@ -1,7 +1,7 @@
-import { until } from "@d-engine/harness";
-import type { AddOptions } from "d-engine/jobs";
-import { HOUR_MS } from "./job-content.js";
-import { type StepQueues, stepHandler } from "./step-handlers.js";
+import type { AddOptions } from "../../../../src/jobs/index.ts";
+import { until } from "../../../harness/index.ts";
+import { HOUR_MS } from "./job-content.ts";
+import { type StepQueues, stepHandler } from "./step-handlers.ts";
 
 /**
  * Leaves the jobs of `step-handlers.ts` paused or failed, with their data as their ids where possible.

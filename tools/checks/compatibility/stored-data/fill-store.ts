@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { EmbeddedEngine } from "d-engine";
-import type { Released } from "./released.js";
-import type { Login, RepeatableWrite } from "./stored-nodes.js";
+import type { EmbeddedEngine } from "../../../../src/index.ts";
+import type { Released } from "./released.ts";
+import type { Login, RepeatableWrite } from "./stored-nodes.ts";
 
 /** Long enough never to expire in a test. Lease time advances only while a node runs. */
 const longMs = 10 * 24 * 3_600_000;

@@ -2,11 +2,11 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe } from "vitest";
 import { FORMAT_CHANGES, RELEASES, VERSIONS } from "../releases.mjs";
-import { describeContent } from "./describe-fixtures.js";
-import { describeJobs } from "./describe-jobs.js";
-import { describeLines } from "./describe-lines.js";
-import { describeSteps } from "./describe-steps.js";
-import { readExpectation } from "./stored-nodes.js";
+import { describeContent } from "./describe-fixtures.ts";
+import { describeJobs } from "./describe-jobs.ts";
+import { describeLines } from "./describe-lines.ts";
+import { describeSteps } from "./describe-steps.ts";
+import { readExpectation } from "./stored-nodes.ts";
 
 interface FixtureName {
   readonly version: string;

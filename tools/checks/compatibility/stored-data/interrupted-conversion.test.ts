@@ -1,12 +1,13 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodeDelete, Slab } from "@d-engine/codec";
-import { KV_NAMESPACE } from "@d-engine/kv";
 import { beforeAll, describe, expect, it } from "vitest";
-import { LEASE_NAMESPACE } from "../../../../packages/kv/src/leases/lease-snapshot.js";
-import { putFor } from "../../../../packages/node/src/driver/testing/kv-commands.js";
-import type { RunningKvNode } from "../../../../packages/node/src/driver/testing/start-kv-node.js";
-import { type Crash, SimulatedDirectory } from "./simulated-directory.js";
+import { putFor } from "../../../../src/member/node/driver/testing/kv-commands.ts";
+import type { RunningKvNode } from "../../../../src/member/node/driver/testing/start-kv-node.ts";
+import { LEASE_NAMESPACE } from "../../../../src/store/kv/leases/lease-snapshot.ts";
+import { KV_NAMESPACE } from "../../../../src/store/kv/snapshot/namespaces.ts";
+import { Slab } from "../../../../src/wire/codec/slab.ts";
+import { encodeDelete } from "../../../../src/wire/codec/write-command-encoder.ts";
+import { type Crash, SimulatedDirectory } from "./simulated-directory.ts";
 
 /** Has keys, history, leases, sessions and users, both in its snapshot and in its log. */
 const packed = readFileSync(

@@ -1,6 +1,6 @@
 import type { BackendFactory, IQueueBackend } from "bullmq";
-import type { EngineClient } from "d-engine";
-import type { JobInfo, JobState } from "d-engine/jobs";
+import type { EngineClient } from "../../../../src/index.ts";
+import type { JobInfo, JobState } from "../../../../src/jobs/index.ts";
 
 /** The job libraries under test, or those of a release. */
 export interface JobPackages {

@@ -1,9 +1,9 @@
-import type { EngineClient } from "d-engine";
-import { fillJobs } from "./fill-jobs.js";
-import { fillJournals, fillSteps } from "./fill-steps.js";
-import { loadJobPackages, loadReleased } from "./released.js";
-import { openStepQueues } from "./step-handlers.js";
-import { SMALL } from "./stored-nodes.js";
+import type { EngineClient } from "../../../../src/index.ts";
+import { fillJobs } from "./fill-jobs.ts";
+import { fillJournals, fillSteps } from "./fill-steps.ts";
+import { loadJobPackages, loadReleased } from "./released.ts";
+import { openStepQueues } from "./step-handlers.ts";
+import { SMALL } from "./stored-nodes.ts";
 
 /**
  * Writes until killed, and reports each acknowledged write to its parent. Arguments: the release's

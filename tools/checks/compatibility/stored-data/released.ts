@@ -1,13 +1,13 @@
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { JobPackages } from "./job-content.js";
+import type { JobPackages } from "./job-content.ts";
 
 /** The release's packages that are needed to write fixtures. */
 export interface Released {
   readonly engine: typeof import("d-engine");
-  readonly codec: typeof import("@d-engine/codec");
-  readonly coordination: typeof import("@d-engine/coordination");
+  readonly codec: typeof import("../../../../src/wire/codec/index.ts");
+  readonly coordination: typeof import("../../../../src/coordination/index.ts");
 }
 
 /** Loads the packages from a built checkout of the release. */

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { runTool } from "../../packages/run-tool.js";
+import { runTool } from "../../packages/run-tool.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const program = join(root, "lib", "cli.cjs");

@@ -1,20 +1,18 @@
-import type { OpenStorageOptions } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import type { PageSizes } from "@d-engine/kv/internal";
-import { FileStorage } from "@d-engine/storage";
-import {
-  type DiskOperation,
-  type SimulatedDisk,
-  SimulatedStorage,
-} from "@d-engine/storage/testing";
-import { ManualStorage } from "../../../../packages/node/src/driver/testing/manual-storage.js";
+import { ManualStorage } from "../../../../src/member/node/driver/testing/manual-storage.ts";
 import {
   type RunningKvNode,
   startKvNode,
-} from "../../../../packages/node/src/driver/testing/start-kv-node.js";
-import { VirtualClock } from "../../../../packages/node/src/driver/testing/virtual-clock.js";
-import { packedFiles } from "./packed-directory.js";
-import { SMALL } from "./stored-nodes.js";
+} from "../../../../src/member/node/driver/testing/start-kv-node.ts";
+import { VirtualClock } from "../../../../src/member/node/driver/testing/virtual-clock.ts";
+import type { OpenStorageOptions } from "../../../../src/raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../../src/store/kv/kv-state-machine.ts";
+import type { PageSizes } from "../../../../src/store/kv/pages/pager.ts";
+import { FileStorage } from "../../../../src/store/storage/file-storage.ts";
+import type { DiskOperation } from "../../../../src/store/storage/testing/disk-operation.ts";
+import type { SimulatedDisk } from "../../../../src/store/storage/testing/simulated-disk.ts";
+import { SimulatedStorage } from "../../../../src/store/storage/testing/simulated-storage.ts";
+import { packedFiles } from "./packed-directory.ts";
+import { SMALL } from "./stored-nodes.ts";
 
 export type Crash = "kill" | "powerLoss";
 

@@ -4,9 +4,9 @@
  * results of their steps, so add a handler instead of changing one.
  */
 import { EventEmitter, once } from "node:events";
-import type { EngineClient } from "d-engine";
-import type { Job, OutputEvent, Queue, StepContext } from "d-engine/jobs";
-import { HOUR_MS, type JobPackages } from "./job-content.js";
+import type { EngineClient } from "../../../../src/index.ts";
+import type { Job, OutputEvent, Queue, StepContext } from "../../../../src/jobs/index.ts";
+import { HOUR_MS, type JobPackages } from "./job-content.ts";
 
 /** Runs a step whose result says which build ran it, as in "first by old". */
 type Step = (name: string, options?: { attempts?: number }) => Promise<string>;

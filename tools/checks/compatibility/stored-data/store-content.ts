@@ -1,7 +1,12 @@
 import { isUtf8 } from "node:buffer";
 import { createHash } from "node:crypto";
-import type { EngineClient, EngineError, KeyRecord, WatchEvent } from "@d-engine/client";
-import type { EmbeddedEngine } from "d-engine";
+import type {
+  EngineClient,
+  EngineError,
+  KeyRecord,
+  WatchEvent,
+} from "../../../../src/client/index.ts";
+import type { EmbeddedEngine } from "../../../../src/index.ts";
 
 /** Everything that a node exposes about its store, as readable JSON. */
 export interface StoreContent {

@@ -1,10 +1,10 @@
-import { SNAPSHOT_FORMAT } from "@d-engine/codec";
 import { expect, it } from "vitest";
-import { DIRECTORY_FORMAT } from "../../../../packages/storage/src/directory/identity-file.js";
-import { FORMAT_VERSION } from "../../../../packages/storage/src/format/log-format.js";
+import { DIRECTORY_FORMAT } from "../../../../src/store/storage/directory/identity-file.ts";
+import { FORMAT_VERSION } from "../../../../src/store/storage/format/log-format.ts";
+import { SNAPSHOT_FORMAT } from "../../../../src/wire/codec/snapshot-meta.ts";
 import { FORMAT_CHANGES, RELEASES, VERSIONS, versionsBefore } from "../releases.mjs";
-import { describeFixture, FIXTURES, isQuick } from "./fixture-tests.js";
-import { SCENARIOS } from "./write-scenarios.js";
+import { describeFixture, FIXTURES, isQuick } from "./fixture-tests.ts";
+import { SCENARIOS } from "./write-scenarios.ts";
 
 it("has fixtures in the current storage format (see docs/internals/releasing.md)", () => {
   const today = { log: FORMAT_VERSION, directory: DIRECTORY_FORMAT, snapshot: SNAPSHOT_FORMAT };

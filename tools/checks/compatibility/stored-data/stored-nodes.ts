@@ -10,13 +10,13 @@ import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { crc32 } from "node:zlib";
-import { SnapshotDecoder } from "@d-engine/codec";
-import { SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { readSystemRecord } from "@d-engine/node";
-import type { EmbeddedEngine, EngineClient, EngineConfig } from "d-engine";
-import type { JobContent } from "./job-content.js";
-import { unpackDirectory } from "./packed-directory.js";
-import type { StoreContent } from "./store-content.js";
+import type { EmbeddedEngine, EngineClient, EngineConfig } from "../../../../src/index.ts";
+import { readSystemRecord } from "../../../../src/member/node/members/system-records.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../../src/raft/ports/state-machine.ts";
+import { SnapshotDecoder } from "../../../../src/wire/codec/snapshot-decoder.ts";
+import type { JobContent } from "./job-content.ts";
+import { unpackDirectory } from "./packed-directory.ts";
+import type { StoreContent } from "./store-content.ts";
 
 /** A fixture's `expected.json`: what must be read back from its packed directories. */
 export interface Expectation {

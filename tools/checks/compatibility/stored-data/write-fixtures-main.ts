@@ -2,13 +2,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual, parseArgs } from "node:util";
-import { freeAddresses, until } from "@d-engine/harness";
-import { readEtcdContent } from "./etcd-content.js";
-import { readJobs } from "./job-content.js";
-import { packDirectory } from "./packed-directory.js";
-import { loadJobPackages, loadReleased, type Released } from "./released.js";
-import { openStepQueues, readSteps } from "./step-handlers.js";
-import { readContent, readOwnKeys } from "./store-content.js";
+import { freeAddresses, until } from "../../../harness/index.ts";
+import { readEtcdContent } from "./etcd-content.ts";
+import { readJobs } from "./job-content.ts";
+import { packDirectory } from "./packed-directory.ts";
+import { loadJobPackages, loadReleased, type Released } from "./released.ts";
+import { openStepQueues, readSteps } from "./step-handlers.ts";
+import { readContent, readOwnKeys } from "./store-content.ts";
 import {
   countSystemRecords,
   type Expectation,
@@ -19,8 +19,8 @@ import {
   readFeatureLevel,
   startNodes,
   unpackNodes,
-} from "./stored-nodes.js";
-import { SCENARIOS, type Written } from "./write-scenarios.js";
+} from "./stored-nodes.ts";
+import { SCENARIOS, type Written } from "./write-scenarios.ts";
 
 const help = `Writes data directories with a release, and records what that release reads back from them.
 

@@ -4,10 +4,10 @@ import { createWriteStream, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import type { EmbeddedEngine, EngineError } from "d-engine";
-import { fillThroughEtcd } from "./etcd-content.js";
-import { fillStore, type Notes } from "./fill-store.js";
-import type { Released } from "./released.js";
+import type { EmbeddedEngine, EngineError } from "../../../../src/index.ts";
+import { fillThroughEtcd } from "./etcd-content.ts";
+import { fillStore, type Notes } from "./fill-store.ts";
+import type { Released } from "./released.ts";
 import {
   BACKUP_NAME,
   findBackup,
@@ -17,8 +17,8 @@ import {
   SMALL,
   startNodes,
   type TwoLines,
-} from "./stored-nodes.js";
-import { writeTwoLines } from "./write-two-lines.js";
+} from "./stored-nodes.ts";
+import { writeTwoLines } from "./write-two-lines.ts";
 
 export interface ScenarioContext {
   readonly released: Released;
@@ -202,7 +202,7 @@ async function continuousBackup({ checkout, folder }: ScenarioContext): Promise<
 
 function forkNode(checkout: string, dataDir: string, role: string, settings = {}): ChildProcess {
   const args = [checkout, dataDir, role, JSON.stringify(settings)];
-  return fork(join(import.meta.dirname, "killed-node-main.js"), args);
+  return fork(join(import.meta.dirname, "killed-node-main.ts"), args);
 }
 
 /** Kills a writer once it has reported `count` writes, and returns all that it reported. */

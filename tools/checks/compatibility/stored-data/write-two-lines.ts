@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { SMALL } from "./stored-nodes.js";
-import type { ScenarioContext, Written } from "./write-scenarios.js";
+import { SMALL } from "./stored-nodes.ts";
+import type { ScenarioContext, Written } from "./write-scenarios.ts";
 
 /**
  * Backs up a store, and then a second one that is restored from an earlier point and replaces it. For

@@ -3,16 +3,16 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
-import type { EngineClient } from "@d-engine/client";
-import { freePort, until } from "@d-engine/harness";
-import { loadJobPackages } from "../stored-data/released.js";
-import type { SurfaceList } from "./frozen-list.js";
-import { shapeOf } from "./json-shape.js";
-import { readMetrics } from "./metrics.js";
-import { FAILURE_ACTIONS, QUEUE_ACTIONS, readActions, STORE_ACTIONS } from "./operator-actions.js";
-import { runAll } from "./outputs.js";
-import { consoleCall, factsOf, startSchedule } from "./pages.js";
-import type { Product } from "./product.js";
+import type { EngineClient } from "../../../../src/client/index.ts";
+import { freePort, until } from "../../../harness/index.ts";
+import { loadJobPackages } from "../stored-data/released.ts";
+import type { SurfaceList } from "./frozen-list.ts";
+import { shapeOf } from "./json-shape.ts";
+import { readMetrics } from "./metrics.ts";
+import { FAILURE_ACTIONS, QUEUE_ACTIONS, readActions, STORE_ACTIONS } from "./operator-actions.ts";
+import { runAll } from "./outputs.ts";
+import { consoleCall, factsOf, startSchedule } from "./pages.ts";
+import type { Product } from "./product.ts";
 
 /** A running node with a console and scheduled backups. */
 export interface InspectedNode {
@@ -60,8 +60,10 @@ export async function readApplication(
 ): Promise<{ queues: SurfaceList; listings: SurfaceList }> {
   const load = (name: string) =>
     import(pathToFileURL(join(product.root, "packages", name, "lib", "index.js")).href);
-  const { connect } = (await load("client")) as typeof import("@d-engine/client");
-  const recipes = (await load("coordination")) as typeof import("@d-engine/coordination");
+  const { connect } = (await load("client")) as typeof import("../../../../src/client/index.ts");
+  const recipes = (await load(
+    "coordination",
+  )) as typeof import("../../../../src/coordination/index.ts");
   const target = ["--data-dir", node.dataDir];
   const client = await connect([node.listen]);
   const stops: (() => unknown)[] = [() => client.close()];

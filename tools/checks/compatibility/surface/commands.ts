@@ -1,7 +1,7 @@
 import type { Command, Option } from "commander";
-import { capture } from "../../../../packages/d-engine/test/captured-io.js";
-import { MUST_BE_GIVEN, NOT_WITH, type SurfaceList } from "./frozen-list.js";
-import type { Product } from "./product.js";
+import { capture } from "../../../../test/host/captured-io.ts";
+import { MUST_BE_GIVEN, NOT_WITH, type SurfaceList } from "./frozen-list.ts";
+import type { Product } from "./product.ts";
 
 /** How many arguments to list for a variadic command. */
 const variadicArgumentsMax = 4;

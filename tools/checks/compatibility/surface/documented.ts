@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { capture } from "../../../../packages/d-engine/test/captured-io.js";
-import type { SurfaceList } from "./frozen-list.js";
-import type { Product } from "./product.js";
+import { capture } from "../../../../test/host/captured-io.ts";
+import type { SurfaceList } from "./frozen-list.ts";
+import type { Product } from "./product.ts";
 
 /**
  * Matches a d-engine command up to the next pipe, redirection or comment. Matches only the npm

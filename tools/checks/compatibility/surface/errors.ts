@@ -1,6 +1,6 @@
-import type { EngineErrorCode } from "../../../../packages/core/src/errors.js";
-import type { SurfaceList } from "./frozen-list.js";
-import type { Product } from "./product.js";
+import type { EngineErrorCode } from "../../../../src/base/errors.ts";
+import type { SurfaceList } from "./frozen-list.ts";
+import type { Product } from "./product.ts";
 
 /** Lists what programs match errors on: code, outcome, wire numbers and gRPC status. */
 export function readErrors(product: Product): SurfaceList {

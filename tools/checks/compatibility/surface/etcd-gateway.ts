@@ -1,6 +1,6 @@
-import type { SurfaceList } from "./frozen-list.js";
-import { shapeOf } from "./json-shape.js";
-import { factsOf } from "./pages.js";
+import type { SurfaceList } from "./frozen-list.ts";
+import { shapeOf } from "./json-shape.ts";
+import { factsOf } from "./pages.ts";
 
 const probes = [
   "/version",

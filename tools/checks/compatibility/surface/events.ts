@@ -1,6 +1,6 @@
-import type { SurfaceList } from "./frozen-list.js";
-import { shapeOf } from "./json-shape.js";
-import type { Product } from "./product.js";
+import type { SurfaceList } from "./frozen-list.ts";
+import { shapeOf } from "./json-shape.ts";
+import type { Product } from "./product.ts";
 
 /** Lists the events that stopped nodes emitted on stdout and in logs, plus diagnostics channels. */
 export function readEvents(

@@ -7,9 +7,9 @@ import {
   type ListName,
   readReleased,
   type SurfaceList,
-} from "./frozen-list.js";
-import type { Product } from "./product.js";
-import { buildProtoImage, findProtoBreaks } from "./proto.js";
+} from "./frozen-list.ts";
+import type { Product } from "./product.ts";
+import { buildProtoImage, findProtoBreaks } from "./proto.ts";
 import {
   askedBefore,
   collectAsked,
@@ -17,8 +17,8 @@ import {
   readSingleNode,
   readTables,
   type SurfaceLists,
-} from "./read-lists.js";
-import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
+} from "./read-lists.ts";
+import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.ts";
 
 /**
  * Reads all lists of a release, and returns the files for its folder in `released`: its changes

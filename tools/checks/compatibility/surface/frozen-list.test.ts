@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { applyChanges, changesBetween, complaints, findLosses, LISTS } from "./frozen-list.js";
+import { applyChanges, changesBetween, complaints, findLosses, LISTS } from "./frozen-list.ts";
 
 const released = {
   "d-engine get": "command",

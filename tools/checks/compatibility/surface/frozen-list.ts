@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { VERSIONS, versionsBefore } from "../releases.mjs";
-import type { Removal } from "./removed-on-purpose.js";
+import type { Removal } from "./removed-on-purpose.ts";
 
 /**
  * Maps what users type, scrape or send to its meaning. If the meaning is a list, all of its items

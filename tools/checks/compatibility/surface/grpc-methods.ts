@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
 import { join } from "node:path";
-import type { SurfaceList } from "./frozen-list.js";
+import type { SurfaceList } from "./frozen-list.ts";
 
 const unimplemented = "12";
 /** An uncompressed gRPC message of length zero. */

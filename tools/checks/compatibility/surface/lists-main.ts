@@ -1,6 +1,6 @@
 import { VERSIONS } from "../releases.mjs";
-import { loadProduct } from "./product.js";
-import { askedBefore, readNodes, readSingleNode, readTables } from "./read-lists.js";
+import { loadProduct } from "./product.ts";
+import { askedBefore, readNodes, readSingleNode, readTables } from "./read-lists.ts";
 
 /** Groups of lists, by what they need: no node, two nodes, or one node with the etcd API. */
 export type ListGroup = "tables" | "nodes" | "single-node";

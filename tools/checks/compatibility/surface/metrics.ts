@@ -1,4 +1,4 @@
-import type { SurfaceList } from "./frozen-list.js";
+import type { SurfaceList } from "./frozen-list.ts";
 
 /** Labels whose values vary by node, machine or version. */
 const free: ReadonlySet<string> = new Set(["node", "cluster", "version", "peer"]);

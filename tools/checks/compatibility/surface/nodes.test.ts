@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { beforeAll, expect, it } from "vitest";
-import { isLinux, isWindows } from "../../platforms/skips.js";
+import { isLinux, isWindows } from "../../platforms/skips.ts";
 import { VERSIONS } from "../releases.mjs";
-import { complaints, findReleasedLosses, readReleased } from "./frozen-list.js";
-import type { SurfaceLists } from "./read-lists.js";
-import { readToday } from "./read-today.js";
-import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.js";
+import { complaints, findReleasedLosses, readReleased } from "./frozen-list.ts";
+import type { SurfaceLists } from "./read-lists.ts";
+import { readToday } from "./read-today.ts";
+import { REMOVED_ON_PURPOSE } from "./removed-on-purpose.ts";
 
 const released = join(import.meta.dirname, "released");
 

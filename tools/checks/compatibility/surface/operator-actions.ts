@@ -1,5 +1,5 @@
-import type { SurfaceList } from "./frozen-list.js";
-import { consoleCall, factsOf } from "./pages.js";
+import type { SurfaceList } from "./frozen-list.ts";
+import { consoleCall, factsOf } from "./pages.ts";
 
 /**
  * Console calls and then commands, which inspect and change the application of `application.ts`.

@@ -1,10 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { capture } from "../../../../packages/d-engine/test/captured-io.js";
-import { runTool } from "../../packages/run-tool.js";
-import type { SurfaceList } from "./frozen-list.js";
-import { shapeOf } from "./json-shape.js";
-import type { Product } from "./product.js";
+import { capture } from "../../../../test/host/captured-io.ts";
+import { runTool } from "../../packages/run-tool.ts";
+import type { SurfaceList } from "./frozen-list.ts";
+import { shapeOf } from "./json-shape.ts";
+import type { Product } from "./product.ts";
 
 /**
  * Order matters: each command relies on the state left by earlier ones. `FOLDER` is replaced with a

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import type { EngineClient } from "@d-engine/client";
-import type { SurfaceList } from "./frozen-list.js";
-import { shapeOf } from "./json-shape.js";
+import type { EngineClient } from "../../../../src/client/index.ts";
+import type { SurfaceList } from "./frozen-list.ts";
+import { shapeOf } from "./json-shape.ts";
 
 const probes = [
   "/health",
@@ -75,8 +75,10 @@ export async function readSchedules(
 ): Promise<SurfaceList> {
   const load = (name: string) =>
     import(pathToFileURL(join(root, "packages", name, "lib", "index.js")).href);
-  const { connect } = (await load("client")) as typeof import("@d-engine/client");
-  const recipes = (await load("coordination")) as typeof import("@d-engine/coordination");
+  const { connect } = (await load("client")) as typeof import("../../../../src/client/index.ts");
+  const recipes = (await load(
+    "coordination",
+  )) as typeof import("../../../../src/coordination/index.ts");
   const client = await connect([listen]);
   try {
     const stop = await startSchedule(recipes, client);
@@ -93,7 +95,7 @@ export async function readSchedules(
  * only a running schedule is listed with its process.
  */
 export function startSchedule(
-  { schedule }: typeof import("@d-engine/coordination"),
+  { schedule }: typeof import("../../../../src/coordination/index.ts"),
   client: EngineClient,
 ): Promise<() => Promise<void>> {
   return new Promise((started) => {

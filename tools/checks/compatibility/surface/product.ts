@@ -22,15 +22,15 @@ export interface Product {
 }
 
 interface Modules {
-  "d-engine/src/cli/run-cli": typeof import("../../../../packages/d-engine/src/cli/run-cli.js");
-  "d-engine/src/cli/exit-codes": typeof import("../../../../packages/d-engine/src/cli/exit-codes.js");
-  "d-engine/src/config/schema": typeof import("../../../../packages/d-engine/src/config/schema.js");
-  "d-engine/src/config/upstream-keys": typeof import("../../../../packages/d-engine/src/config/upstream-keys.js");
-  "d-engine/src/config/read-value": typeof import("../../../../packages/d-engine/src/config/read-value.js");
-  "d-engine/src/internal": typeof import("../../../../packages/d-engine/src/internal.js");
-  "core/src/errors": typeof import("../../../../packages/core/src/errors.js");
-  "client/src/protocol/wire-errors": typeof import("../../../../packages/client/src/protocol/wire-errors.js");
-  "server/src/observability/diagnostics": typeof import("../../../../packages/server/src/observability/diagnostics.js");
+  "d-engine/src/cli/run-cli": typeof import("../../../../src/cli/run-cli.ts");
+  "d-engine/src/cli/exit-codes": typeof import("../../../../src/cli/exit-codes.ts");
+  "d-engine/src/config/schema": typeof import("../../../../src/host/config/schema.ts");
+  "d-engine/src/config/upstream-keys": typeof import("../../../../src/host/config/upstream-keys.ts");
+  "d-engine/src/config/read-value": typeof import("../../../../src/host/config/read-value.ts");
+  "d-engine/src/internal": typeof import("../../../../src/host/internal.ts");
+  "core/src/errors": typeof import("../../../../src/base/errors.ts");
+  "client/src/protocol/wire-errors": typeof import("../../../../src/client/protocol/wire-errors.ts");
+  "server/src/observability/diagnostics": typeof import("../../../../src/member/server/observability/diagnostics.ts");
 }
 
 type Module<Name extends keyof Modules> = Modules[Name];

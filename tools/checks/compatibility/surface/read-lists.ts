@@ -1,18 +1,18 @@
 import { join } from "node:path";
-import { readApplication } from "./application.js";
-import { readCommands } from "./commands.js";
-import { collectDocumented, readDocumented } from "./documented.js";
-import { readErrors } from "./errors.js";
-import { readEtcdGateway } from "./etcd-gateway.js";
-import { readEvents } from "./events.js";
-import { type ListName, readReleased, type SurfaceList } from "./frozen-list.js";
-import { readGrpcMethods } from "./grpc-methods.js";
-import { readMetrics } from "./metrics.js";
-import { readLocalOutputs, readOutputs } from "./outputs.js";
-import { readLogin, readPages, readSchedules } from "./pages.js";
-import type { Product } from "./product.js";
-import { RunningNodes } from "./running-nodes.js";
-import { collectSettings, readSettings } from "./settings.js";
+import { readApplication } from "./application.ts";
+import { readCommands } from "./commands.ts";
+import { collectDocumented, readDocumented } from "./documented.ts";
+import { readErrors } from "./errors.ts";
+import { readEtcdGateway } from "./etcd-gateway.ts";
+import { readEvents } from "./events.ts";
+import { type ListName, readReleased, type SurfaceList } from "./frozen-list.ts";
+import { readGrpcMethods } from "./grpc-methods.ts";
+import { readMetrics } from "./metrics.ts";
+import { readLocalOutputs, readOutputs } from "./outputs.ts";
+import { readLogin, readPages, readSchedules } from "./pages.ts";
+import type { Product } from "./product.ts";
+import { RunningNodes } from "./running-nodes.ts";
+import { collectSettings, readSettings } from "./settings.ts";
 
 export type SurfaceLists = { [Name in ListName]?: SurfaceList };
 

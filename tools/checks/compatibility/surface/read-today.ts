@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { ListGroup } from "./lists-main.js";
-import type { SurfaceLists } from "./read-lists.js";
+import type { ListGroup } from "./lists-main.ts";
+import type { SurfaceLists } from "./read-lists.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 

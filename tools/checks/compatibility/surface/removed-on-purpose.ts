@@ -1,4 +1,4 @@
-import type { ListName } from "./frozen-list.js";
+import type { ListName } from "./frozen-list.ts";
 
 /** Released behavior that was removed deliberately. */
 export interface Removal {

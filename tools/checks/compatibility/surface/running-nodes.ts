@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { cliOf, freeAddresses, NodeProcess } from "@d-engine/harness";
+import { cliOf, freeAddresses, NodeProcess } from "../../../harness/index.ts";
 
 interface RunningNode {
   readonly process: NodeProcess;

@@ -1,6 +1,6 @@
-import type { ConfigSetting } from "../../../../packages/d-engine/src/config/schema.js";
-import type { SurfaceList } from "./frozen-list.js";
-import type { Product } from "./product.js";
+import type { ConfigSetting } from "../../../../src/host/config/schema.ts";
+import type { SurfaceList } from "./frozen-list.ts";
+import type { Product } from "./product.ts";
 
 type Given = ReturnType<Product["readFlags"]>;
 type Value = string | number | boolean;

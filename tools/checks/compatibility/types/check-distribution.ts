@@ -1,13 +1,13 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { type Files, readFrozen } from "../frozen-files.js";
+import { type Files, readFrozen } from "../frozen-files.ts";
 import { VERSIONS } from "../releases.mjs";
-import { compilePrograms } from "./compile.js";
-import { findMissingValues } from "./exported-values.js";
-import { describeFindings, type Finding } from "./finding.js";
-import { DISTRIBUTIONS, type Distribution } from "./freeze/entries.js";
-import { findUnintended, REMOVED } from "./removed.js";
+import { compilePrograms } from "./compile.ts";
+import { findMissingValues } from "./exported-values.ts";
+import { describeFindings, type Finding } from "./finding.ts";
+import { DISTRIBUTIONS, type Distribution } from "./freeze/entries.ts";
+import { findUnintended, REMOVED } from "./removed.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 

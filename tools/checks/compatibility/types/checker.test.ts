@@ -1,14 +1,14 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { compilePrograms } from "./compile.js";
-import { findMissingValues } from "./exported-values.js";
-import { describeFindings, type Finding } from "./finding.js";
-import { readEntries } from "./freeze/entries.js";
-import { Programs } from "./freeze/programs.js";
-import { Release } from "./freeze/release.js";
-import { findUnintended } from "./removed.js";
-import { ADDITIONS, BREAKS, SAMPLE } from "./sample-changes.js";
+import { compilePrograms } from "./compile.ts";
+import { findMissingValues } from "./exported-values.ts";
+import { describeFindings, type Finding } from "./finding.ts";
+import { readEntries } from "./freeze/entries.ts";
+import { Programs } from "./freeze/programs.ts";
+import { Release } from "./freeze/release.ts";
+import { findUnintended } from "./removed.ts";
+import { ADDITIONS, BREAKS, SAMPLE } from "./sample-changes.ts";
 
 const changes = [...BREAKS, ...ADDITIONS];
 let folder: string;

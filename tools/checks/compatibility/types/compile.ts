@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { runTool } from "../../packages/run-tool.js";
-import type { Finding } from "./finding.js";
+import { runTool } from "../../packages/run-tool.ts";
+import type { Finding } from "./finding.ts";
 
 /** Matches a compiler error and its indented explanation lines. */
 const errorPattern = /^(\S.*)\((\d+),(\d+)\): error TS\d+: (.*(?:\n +.*)*)/gm;

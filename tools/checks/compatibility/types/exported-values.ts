@@ -1,5 +1,5 @@
-import { runTool } from "../../packages/run-tool.js";
-import type { Finding } from "./finding.js";
+import { runTool } from "../../packages/run-tool.ts";
+import type { Finding } from "./finding.ts";
 
 /** Runs in a separate process: tests import the sources, but users get the build. */
 const program = `

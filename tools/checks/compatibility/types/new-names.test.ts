@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { ADDED } from "./added.js";
-import { DISTRIBUTIONS, type Distribution, readEntries } from "./freeze/entries.js";
+import { ADDED } from "./added.ts";
+import { DISTRIBUTIONS, type Distribution, readEntries } from "./freeze/entries.ts";
 import {
   findAccidentalNames,
   findStaleAdditions,
@@ -9,7 +9,7 @@ import {
   readDocumented,
   readExported,
   readReleased,
-} from "./new-names.js";
+} from "./new-names.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 

@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Declarations } from "../../../build/one-package/declarations.mjs";
 import { typesOf } from "../../../build/one-package/manifests.mjs";
-import { readReleasedExports } from "./check-distribution.js";
-import { type Distribution, readEntries } from "./freeze/entries.js";
+import { readReleasedExports } from "./check-distribution.ts";
+import { type Distribution, readEntries } from "./freeze/entries.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const addedFile = "tools/checks/compatibility/types/added.ts";

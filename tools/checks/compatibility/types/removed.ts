@@ -1,5 +1,5 @@
 import { versionsBefore } from "../releases.mjs";
-import type { Finding } from "./finding.js";
+import type { Finding } from "./finding.ts";
 
 /** An exported name that was changed or removed although programs may use it. */
 export interface Removal {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { VERSIONS } from "../releases.mjs";
-import { findTypeBreaks, readFrozenTypes } from "./check-distribution.js";
-import type { Distribution } from "./freeze/entries.js";
+import { findTypeBreaks, readFrozenTypes } from "./check-distribution.ts";
+import type { Distribution } from "./freeze/entries.ts";
 
 it("has frozen sample programs for every release", () => {
   const missing = (distribution: Distribution) =>

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import FakeTimers from "@sinonjs/fake-timers";
 import { type BackendFactory, createRedisBackend } from "bullmq";
-import { EmbeddedEngine } from "d-engine";
-import { bullmqBackend } from "d-engine/adapters/bullmq";
 import { Redis } from "ioredis";
-import { Application, type Observation, type Retention } from "./application.js";
-import { describeStep, perform, type Step } from "./operations.js";
-import { RandomSteps } from "./random-steps.js";
+import { bullmqBackend } from "../../../../src/adapters/bullmq/index.ts";
+import { EmbeddedEngine } from "../../../../src/index.ts";
+import { Application, type Observation, type Retention } from "./application.ts";
+import { describeStep, perform, type Step } from "./operations.ts";
+import { RandomSteps } from "./random-steps.ts";
 
 /** Every run starts at this time, so that schedulers produce the same jobs for a seed. */
 const START_MS = Date.UTC(2030, 0, 1);

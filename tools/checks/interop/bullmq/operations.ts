@@ -1,5 +1,5 @@
 import { type FlowJob, type Job, type JobNode, UnrecoverableError } from "bullmq";
-import type { Application, QueueName } from "./application.js";
+import type { Application, QueueName } from "./application.ts";
 
 /** The lock token of every claim. */
 export const TOKEN = "token";

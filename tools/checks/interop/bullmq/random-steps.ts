@@ -1,5 +1,5 @@
-import { Prng } from "@d-engine/harness";
 import type { FlowJob, JobsOptions } from "bullmq";
+import { Prng } from "../../../harness/index.ts";
 import {
   HOUR_MS,
   type Observation,
@@ -7,8 +7,8 @@ import {
   type Retention,
   STATES,
   type State,
-} from "./application.js";
-import { type Operation, type Step, TOKEN } from "./operations.js";
+} from "./application.ts";
+import { type Operation, type Step, TOKEN } from "./operations.ts";
 
 const PARENT_POLICIES = [
   "failParentOnFailure",

@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
-import type { Flow, Run } from "./workflows.js";
+import { ROOT } from "../../../harness/index.ts";
+import type { Flow, Run } from "./workflows.ts";
 
 interface Handle {
   readonly workflowID: string;

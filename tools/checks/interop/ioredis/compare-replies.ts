@@ -1,7 +1,7 @@
 import { inspect, isDeepStrictEqual } from "node:util";
-import { Prng } from "@d-engine/harness";
 import type { Redis } from "ioredis";
-import { type Command, EXPIRY_STEP_MS, RandomCommands } from "./random-commands.js";
+import { Prng } from "../../../harness/index.ts";
+import { type Command, EXPIRY_STEP_MS, RandomCommands } from "./random-commands.ts";
 
 type Mode = "unawaited" | "pipeline" | "array" | "multi" | "watched";
 type Outcome = [error: Error | null, result?: unknown];

@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/harness";
+import type { Prng } from "../../../harness/index.ts";
 
 export type Argument = string | number | Buffer | null | object;
 export type Command = [name: string, ...args: Argument[]];

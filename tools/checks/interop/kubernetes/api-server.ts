@@ -5,7 +5,7 @@ import { Agent, request } from "node:https";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { freePort, Program } from "@d-engine/harness";
+import { freePort, Program } from "../../../harness/index.ts";
 
 const readyMs = 60_000;
 

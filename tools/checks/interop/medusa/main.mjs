@@ -13,7 +13,7 @@ import {
   ROOT,
   runTool,
   until,
-} from "@d-engine/harness";
+} from "../../../harness/index.ts";
 import { Shop, USER } from "./shop.mjs";
 
 const slowMs = 900_000;
@@ -39,7 +39,7 @@ the host under load. Fails if an event, a session, a cache entry, a schedule or 
 
 /** Node.js loads this module from its TypeScript source. @param {string} folder */
 async function startPostgres(folder) {
-  /** @type {typeof import("../../../../bench/peers/postgres-server.js")} */
+  /** @type {typeof import("../../../../bench/peers/postgres-server.ts")} */
   const server = await import(pathToFileURL(join(ROOT, "bench/peers/postgres-server.ts")).href);
   return await server.startPostgres(folder);
 }

@@ -1,8 +1,8 @@
 import asyncHooks from "node:async_hooks";
 import crypto from "node:crypto";
 import { EventEmitter } from "node:events";
-import { partial, systemError } from "./system-error.js";
-import type { Thread } from "./thread.js";
+import { partial, systemError } from "./system-error.ts";
+import type { Thread } from "./thread.ts";
 
 export function osModule({ process: { machine } }: Thread) {
   return partial("node:os", {

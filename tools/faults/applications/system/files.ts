@@ -1,6 +1,6 @@
-import type { SimulatedProcess } from "./process.js";
-import type { SimulatedServer } from "./server.js";
-import { systemError } from "./system-error.js";
+import type { SimulatedProcess } from "./process.ts";
+import type { SimulatedServer } from "./server.ts";
+import { systemError } from "./system-error.ts";
 
 export type FileKind = "file" | "directory" | "socket" | "link";
 

@@ -1,8 +1,8 @@
 import { constants, type RmOptions, type StatSyncOptions } from "node:fs";
-import type { FileKind, Inode, OpenFile } from "./files.js";
-import { partial, systemError } from "./system-error.js";
-import type { Thread } from "./thread.js";
-import { EPOCH_MS } from "./timers.js";
+import type { FileKind, Inode, OpenFile } from "./files.ts";
+import { partial, systemError } from "./system-error.ts";
+import type { Thread } from "./thread.ts";
+import { EPOCH_MS } from "./timers.ts";
 
 const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL, O_TRUNC, O_APPEND, O_DSYNC } = constants;
 /** Takes a `flock` on macOS. */

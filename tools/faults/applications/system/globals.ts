@@ -1,5 +1,5 @@
-import { perThread, runningThread } from "./running.js";
-import { EPOCH_MS, timers } from "./timers.js";
+import { perThread, runningThread } from "./running.ts";
+import { EPOCH_MS, timers } from "./timers.ts";
 
 function wallMs(): number {
   const { nowMs, process } = runningThread();

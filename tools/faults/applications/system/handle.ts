@@ -1,4 +1,4 @@
-import type { Thread } from "./thread.js";
+import type { Thread } from "./thread.ts";
 
 /** A timer, socket or port. It keeps its thread alive while it is open and referenced. */
 export class Handle {

@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { compileFunction } from "node:vm";
-import { GLOBALS } from "./globals.js";
-import { dependsOnThread, perThread, runningThread } from "./running.js";
+import { GLOBALS } from "./globals.ts";
+import { dependsOnThread, perThread, runningThread } from "./running.ts";
 
 /*
  * Loads the published `lib/` of any release into simulated threads. Its files are CommonJS, and define

@@ -1,8 +1,9 @@
-import type { Prng, World } from "@d-engine/simulator/internal";
-import { Files, type Inode } from "./files.js";
-import type { Network } from "./network.js";
-import { SimulatedProcess } from "./process.js";
-import type { SimulatedServer } from "./server.js";
+import type { Prng } from "../../../../src/simulator/prng.ts";
+import type { World } from "../../../../src/simulator/world/world.ts";
+import { Files, type Inode } from "./files.ts";
+import type { Network } from "./network.ts";
+import { SimulatedProcess } from "./process.ts";
+import type { SimulatedServer } from "./server.ts";
 
 export interface MachineTraits {
   readonly platform: "linux" | "darwin";

@@ -1,4 +1,4 @@
-import type { Machine } from "./machine.js";
+import type { Machine } from "./machine.ts";
 
 /** The way from one machine to another. */
 export class Link {

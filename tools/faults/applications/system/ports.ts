@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
-import { Handle } from "./handle.js";
-import { runningThread, switchTo } from "./running.js";
-import type { Thread } from "./thread.js";
+import { Handle } from "./handle.ts";
+import { runningThread, switchTo } from "./running.ts";
+import type { Thread } from "./thread.ts";
 
 /** Imitates `MessagePort`. A port belongs to the thread that created it, until it is transferred. */
 export class Port extends EventEmitter {

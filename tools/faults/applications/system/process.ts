@@ -1,9 +1,9 @@
-import type { Prng } from "@d-engine/simulator/internal";
-import { Inode, type OpenFile } from "./files.js";
-import type { Machine } from "./machine.js";
-import type { Port } from "./ports.js";
-import { Thread } from "./thread.js";
-import type { WorkerContext } from "./workers.js";
+import type { Prng } from "../../../../src/simulator/prng.ts";
+import { Inode, type OpenFile } from "./files.ts";
+import type { Machine } from "./machine.ts";
+import type { Port } from "./ports.ts";
+import { Thread } from "./thread.ts";
+import type { WorkerContext } from "./workers.ts";
 
 /** Longer than the slice in which a start makes file calls without yielding. */
 export const PREEMPTION_MS = 35;

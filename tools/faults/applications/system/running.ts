@@ -1,5 +1,5 @@
-import { invariant } from "@d-engine/core";
-import type { Thread } from "./thread.js";
+import { invariant } from "../../../../src/base/invariant.ts";
+import type { Thread } from "./thread.ts";
 
 let running: Thread | undefined;
 let reads = 0;

@@ -5,15 +5,15 @@ import {
   cryptoModule,
   diagnosticsModule,
   osModule,
-} from "./builtins.js";
-import { fsModule } from "./fs-module.js";
-import { GLOBALS } from "./globals.js";
-import { requireFrom, runText } from "./loader.js";
-import { netModule } from "./server.js";
-import { partial, systemError } from "./system-error.js";
-import type { Thread } from "./thread.js";
-import { timers } from "./timers.js";
-import { type WorkerContext, workerModule } from "./workers.js";
+} from "./builtins.ts";
+import { fsModule } from "./fs-module.ts";
+import { GLOBALS } from "./globals.ts";
+import { requireFrom, runText } from "./loader.ts";
+import { netModule } from "./server.ts";
+import { partial, systemError } from "./system-error.ts";
+import type { Thread } from "./thread.ts";
+import { timers } from "./timers.ts";
+import { type WorkerContext, workerModule } from "./workers.ts";
 
 /** The state of Node.js in one simulated thread. Its built-in modules lead to the simulated machine. */
 export class Runtime {

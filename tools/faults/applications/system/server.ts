@@ -1,10 +1,10 @@
 import { EventEmitter } from "node:events";
 import net from "node:net";
-import { Handle } from "./handle.js";
-import { addressOf } from "./network.js";
-import { type OnRead, SimulatedSocket } from "./socket.js";
-import { partial, systemError } from "./system-error.js";
-import type { Thread } from "./thread.js";
+import { Handle } from "./handle.ts";
+import { addressOf } from "./network.ts";
+import { type OnRead, SimulatedSocket } from "./socket.ts";
+import { partial, systemError } from "./system-error.ts";
+import type { Thread } from "./thread.ts";
 
 /** A Unix socket has a path, which starts with a zero byte if it is abstract. */
 interface Address {

@@ -1,8 +1,8 @@
 import { Duplex } from "node:stream";
-import { Handle } from "./handle.js";
-import type { Link } from "./network.js";
-import { systemError } from "./system-error.js";
-import type { Thread } from "./thread.js";
+import { Handle } from "./handle.ts";
+import type { Link } from "./network.ts";
+import { systemError } from "./system-error.ts";
+import type { Thread } from "./thread.ts";
 
 type Done = (error?: Error | null) => void;
 

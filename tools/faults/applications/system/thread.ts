@@ -1,8 +1,8 @@
-import { EventQueue, type ScheduledEvent } from "@d-engine/simulator/internal";
-import type { SimulatedProcess } from "./process.js";
-import { switchTo } from "./running.js";
-import { Runtime } from "./runtime.js";
-import type { WorkerContext } from "./workers.js";
+import { EventQueue, type ScheduledEvent } from "../../../../src/simulator/world/event-queue.ts";
+import type { SimulatedProcess } from "./process.ts";
+import { switchTo } from "./running.ts";
+import { Runtime } from "./runtime.ts";
+import type { WorkerContext } from "./workers.ts";
 
 /**
  * A thread's event loop. Like that of Node.js, each iteration runs the due timers, then I/O, then

@@ -1,7 +1,7 @@
-import type { ScheduledEvent } from "@d-engine/simulator/internal";
-import { Handle } from "./handle.js";
-import { runningThread } from "./running.js";
-import type { Thread } from "./thread.js";
+import type { ScheduledEvent } from "../../../../src/simulator/world/event-queue.ts";
+import { Handle } from "./handle.ts";
+import { runningThread } from "./running.ts";
+import type { Thread } from "./thread.ts";
 
 /** The wall-clock time at which every run starts. */
 export const EPOCH_MS = 1_800_000_000_000;

@@ -1,9 +1,9 @@
 import { EventEmitter } from "node:events";
-import { Handle } from "./handle.js";
-import { runFile, runText } from "./loader.js";
-import { Port } from "./ports.js";
-import { partial } from "./system-error.js";
-import type { Thread } from "./thread.js";
+import { Handle } from "./handle.ts";
+import { runFile, runText } from "./loader.ts";
+import { Port } from "./ports.ts";
+import { partial } from "./system-error.ts";
+import type { Thread } from "./thread.ts";
 
 interface WorkerOptions {
   readonly eval?: boolean;

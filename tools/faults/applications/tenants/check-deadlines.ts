@@ -1,5 +1,5 @@
-import { type Evidence, nameOf, timeOf } from "./evidence.js";
-import { isFinished, isUndoing, type State, type StoredJob } from "./timeline.js";
+import { type Evidence, nameOf, timeOf } from "./evidence.ts";
+import { isFinished, isUndoing, type State, type StoredJob } from "./timeline.ts";
 
 const DEADLINE_ERROR = "DeadlineExceededError";
 /** A worker waits this long for a handler that it has aborted. */

@@ -1,6 +1,6 @@
-import { type Evidence, nameOf } from "./evidence.js";
-import type { Receipt } from "./handler.js";
-import { isFinished, isUndoing, type Moment, type StoredJob } from "./timeline.js";
+import { type Evidence, nameOf } from "./evidence.ts";
+import type { Receipt } from "./handler.ts";
+import { isFinished, isUndoing, type Moment, type StoredJob } from "./timeline.ts";
 
 /** Checks that each job is added once and ends once, together with the writes of its hooks. */
 export function checkEnds(evidence: Evidence, hasOnFailed: boolean): void {

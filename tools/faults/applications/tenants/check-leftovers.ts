@@ -1,4 +1,4 @@
-import type { Evidence } from "./evidence.js";
+import type { Evidence } from "./evidence.ts";
 
 /** Reports the keys that an empty queue has kept. `leftovers` has their values. */
 export function checkLeftovers(

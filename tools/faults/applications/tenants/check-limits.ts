@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Claimed, type Evidence, nameOf, timeOf } from "./evidence.js";
-import type { Journal, Run, Stretch } from "./journal.js";
-import { isFinished, type StoredJob } from "./timeline.js";
+import { type Claimed, type Evidence, nameOf, timeOf } from "./evidence.ts";
+import type { Journal, Run, Stretch } from "./journal.ts";
+import { isFinished, type StoredJob } from "./timeline.ts";
 
 /** A worker waits this long for a handler that it has aborted. */
 const abortGraceMs = 5_000;

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { type Evidence, nameOf, PATIENCE_MS, timeOf } from "./evidence.js";
-import type { Call, Period } from "./journal.js";
-import { cronOf } from "./operator.js";
-import type { ScheduleChange } from "./tenant-plan.js";
-import { isFinished, type Moment, type StoredJob, type StoredSchedule } from "./timeline.js";
+import { type Evidence, nameOf, PATIENCE_MS, timeOf } from "./evidence.ts";
+import type { Call, Period } from "./journal.ts";
+import { cronOf } from "./operator.ts";
+import type { ScheduleChange } from "./tenant-plan.ts";
+import { isFinished, type Moment, type StoredJob, type StoredSchedule } from "./timeline.ts";
 
 /** A period in which a schedule exists, is not paused, and keeps its expression. */
 interface Era {

@@ -1,5 +1,5 @@
-import { type Claimed, type Evidence, nameOf } from "./evidence.js";
-import type { Run } from "./journal.js";
+import { type Claimed, type Evidence, nameOf } from "./evidence.ts";
+import type { Run } from "./journal.ts";
 
 /** A job of a group, as far as its first time in the queue goes. A retry puts it at the back. */
 interface Entrant {

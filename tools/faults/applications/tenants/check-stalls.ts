@@ -1,6 +1,6 @@
-import { isInProgress } from "./check-limits.js";
-import { type Evidence, nameOf } from "./evidence.js";
-import { isFinished, type Rate, type State, type StoredJob } from "./timeline.js";
+import { isInProgress } from "./check-limits.ts";
+import { type Evidence, nameOf } from "./evidence.ts";
+import { isFinished, type Rate, type State, type StoredJob } from "./timeline.ts";
 
 interface RateUse {
   readonly group: string | undefined;

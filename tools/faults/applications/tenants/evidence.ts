@@ -1,5 +1,5 @@
-import type { Journal, Period, Run } from "./journal.js";
-import { isFinished, type Moment, type State, type StoredJob } from "./timeline.js";
+import type { Journal, Period, Run } from "./journal.ts";
+import { isFinished, type Moment, type State, type StoredJob } from "./timeline.ts";
 
 /** The promises that the model checks. docs/internals/testing.md explains them. */
 export const TENANT_RULES = [

@@ -1,8 +1,8 @@
 import type { Transaction } from "d-engine/coordination";
 import type { Job, JobAttempt, JobOptions, Queue } from "d-engine/jobs";
-import type { Journal, Run, Stretch } from "./journal.js";
-import type { Site } from "./site.js";
-import type { Hook, PlannedJob, Script } from "./tenant-plan.js";
+import type { Journal, Run, Stretch } from "./journal.ts";
+import type { Site } from "./site.ts";
+import type { Hook, PlannedJob, Script } from "./tenant-plan.ts";
 
 /** What a hook writes under `receipt/ID`. */
 export interface Receipt {

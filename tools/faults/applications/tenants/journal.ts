@@ -1,5 +1,5 @@
-import type { CallEnd, Site } from "./site.js";
-import type { PlannedJob, ScheduleChange } from "./tenant-plan.js";
+import type { CallEnd, Site } from "./site.ts";
+import type { PlannedJob, ScheduleChange } from "./tenant-plan.ts";
 
 /** A call of the program. Steps order the events of all processes. Times are dates. */
 export interface Call<Subject> {

@@ -1,10 +1,10 @@
 import type { Transaction } from "d-engine/coordination";
 import type { Queue, QueueSettings } from "d-engine/jobs";
-import { optionsOf } from "./handler.js";
-import type { Call, Journal } from "./journal.js";
-import { FILLER, type Recorder } from "./recorder.js";
-import { type CallEnd, QUEUE_NAME, type Site } from "./site.js";
-import type { PlannedJob, PlannedSchedule, ScheduleChange, Script } from "./tenant-plan.js";
+import { optionsOf } from "./handler.ts";
+import type { Call, Journal } from "./journal.ts";
+import { FILLER, type Recorder } from "./recorder.ts";
+import { type CallEnd, QUEUE_NAME, type Site } from "./site.ts";
+import type { PlannedJob, PlannedSchedule, ScheduleChange, Script } from "./tenant-plan.ts";
 
 /** The refusals of a full store, of a full queue, and of a queue whose workers are all older. */
 const refusals = ["DISK_FULL", "RATE_LIMITED", "VERSION_MISMATCH"];

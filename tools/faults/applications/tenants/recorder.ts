@@ -1,5 +1,5 @@
-import { type Change, changeOf } from "../workloads/history.js";
-import { QUEUE_PREFIX, type Site } from "./site.js";
+import { type Change, changeOf } from "../workloads/history.ts";
+import { QUEUE_PREFIX, type Site } from "./site.ts";
 
 export const FILLER = "filler/";
 

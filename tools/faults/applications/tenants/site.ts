@@ -1,5 +1,5 @@
-import type { Prng } from "@d-engine/simulator/internal";
 import type { EngineClient } from "d-engine";
+import type { Prng } from "../../../../src/simulator/prng.ts";
 
 export const QUEUE_NAME = "tenants";
 export const QUEUE_PREFIX = `_coordination/jobs/${QUEUE_NAME}/`;

@@ -1,5 +1,5 @@
-import type { Prng } from "@d-engine/simulator/internal";
 import type { JobOptions, QueueSettings } from "d-engine/jobs";
+import type { Prng } from "../../../../src/simulator/prng.ts";
 
 /** What a handler does. It is the job's data. */
 export interface Script {

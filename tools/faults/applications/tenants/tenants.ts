@@ -1,20 +1,20 @@
-import type { Prng } from "@d-engine/simulator/internal";
 import type { Worker } from "d-engine/jobs";
-import { checkDeadlines } from "./check-deadlines.js";
-import { checkEnds } from "./check-ends.js";
-import { checkLeftovers } from "./check-leftovers.js";
-import { checkLimits } from "./check-limits.js";
-import { checkSchedules } from "./check-schedules.js";
-import { checkSequence } from "./check-sequence.js";
-import { checkStalls } from "./check-stalls.js";
-import { Evidence, type Judge } from "./evidence.js";
-import { Handler, noteFailure, PLANNED_FAILURE } from "./handler.js";
-import { Journal, type WorkerLife } from "./journal.js";
-import { Operator } from "./operator.js";
-import { Recorder } from "./recorder.js";
-import { QUEUE_PREFIX, type Site } from "./site.js";
-import type { TenantAction, TenantPlan } from "./tenant-plan.js";
-import { isFinished, replay } from "./timeline.js";
+import type { Prng } from "../../../../src/simulator/prng.ts";
+import { checkDeadlines } from "./check-deadlines.ts";
+import { checkEnds } from "./check-ends.ts";
+import { checkLeftovers } from "./check-leftovers.ts";
+import { checkLimits } from "./check-limits.ts";
+import { checkSchedules } from "./check-schedules.ts";
+import { checkSequence } from "./check-sequence.ts";
+import { checkStalls } from "./check-stalls.ts";
+import { Evidence, type Judge } from "./evidence.ts";
+import { Handler, noteFailure, PLANNED_FAILURE } from "./handler.ts";
+import { Journal, type WorkerLife } from "./journal.ts";
+import { Operator } from "./operator.ts";
+import { Recorder } from "./recorder.ts";
+import { QUEUE_PREFIX, type Site } from "./site.ts";
+import type { TenantAction, TenantPlan } from "./tenant-plan.ts";
+import { isFinished, replay } from "./timeline.ts";
 
 /** The queue is left alone for this long before the end, so that a stall shows before anything can cure it. */
 export const QUIET_MS = 9_000;

@@ -3,9 +3,9 @@
  * reads only those that say what exists: jobs, claims, workers, settings and schedules. It ignores the indexes,
  * slots and permits, whose effects the checks must judge.
  */
-import type { Commit } from "./recorder.js";
-import { QUEUE_PREFIX } from "./site.js";
-import type { Script } from "./tenant-plan.js";
+import type { Commit } from "./recorder.ts";
+import { QUEUE_PREFIX } from "./site.ts";
+import type { Script } from "./tenant-plan.ts";
 
 export interface Rate {
   readonly max: number;

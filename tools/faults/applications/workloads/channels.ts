@@ -1,6 +1,6 @@
 import type { EngineError } from "d-engine";
-import type { AppProcess, Result } from "../app-process.js";
-import type { Scene } from "../scene.js";
+import type { AppProcess, Result } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
 
 const names = ["chat/a", "chat/b"];
 

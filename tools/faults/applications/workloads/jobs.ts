@@ -1,6 +1,6 @@
-import type { AppProcess } from "../app-process.js";
-import type { Scene } from "../scene.js";
-import { LEASE_MS } from "./locks.js";
+import type { AppProcess } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
+import { LEASE_MS } from "./locks.ts";
 
 export const QUEUE_NAME = "work";
 /** A job may fail once this many of its workers have died. */

@@ -1,6 +1,6 @@
 import type { Held } from "d-engine/coordination";
-import type { AppProcess } from "../app-process.js";
-import type { Scene } from "../scene.js";
+import type { AppProcess } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
 
 /** The default TTL of a lock, and a second for its holder to notice the loss. */
 export const LEASE_MS = 11_000;

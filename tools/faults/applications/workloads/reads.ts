@@ -1,7 +1,7 @@
-import type { AppProcess } from "../app-process.js";
-import type { Scene } from "../scene.js";
-import { type Change, changeOf } from "./history.js";
-import { SHARED_KEYS, type Writes } from "./writes.js";
+import type { AppProcess } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
+import { type Change, changeOf } from "./history.ts";
+import { SHARED_KEYS, type Writes } from "./writes.ts";
 
 interface Read {
   readonly process: AppProcess;

@@ -1,14 +1,14 @@
-import { Prng } from "@d-engine/simulator/internal";
 import type { EngineClient, EngineError } from "d-engine";
-import type { AppProcess } from "../app-process.js";
-import { inflict } from "../faults.js";
-import type { Plan } from "../plan.js";
-import type { Scene } from "../scene.js";
-import type { Supervisor } from "../supervisor.js";
-import { EPOCH_MS } from "../system/timers.js";
-import type { CallEnd, Site } from "../tenants/site.js";
-import type { TenantPlan } from "../tenants/tenant-plan.js";
-import { QUIET_MS, Tenants } from "../tenants/tenants.js";
+import { Prng } from "../../../../src/simulator/prng.ts";
+import type { AppProcess } from "../app-process.ts";
+import { inflict } from "../faults.ts";
+import type { Plan } from "../plan.ts";
+import type { Scene } from "../scene.ts";
+import type { Supervisor } from "../supervisor.ts";
+import { EPOCH_MS } from "../system/timers.ts";
+import type { CallEnd, Site } from "../tenants/site.ts";
+import type { TenantPlan } from "../tenants/tenant-plan.ts";
+import { QUIET_MS, Tenants } from "../tenants/tenants.ts";
 
 /** The queue may take this long to recover from a trouble, and from the end of a process. */
 const recoveryMs = { trouble: 3_000, exit: 1_000 };

@@ -1,6 +1,6 @@
-import type { AppProcess } from "../app-process.js";
-import type { Scene } from "../scene.js";
-import type { Change } from "./history.js";
+import type { AppProcess } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
+import type { Change } from "./history.ts";
 
 const keys = ["books/a", "books/b", "books/c"];
 const abandoned = new Error("the program has abandoned the transaction");

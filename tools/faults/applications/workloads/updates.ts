@@ -1,5 +1,5 @@
-import type { AppProcess } from "../app-process.js";
-import type { Scene } from "../scene.js";
+import type { AppProcess } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
 
 type Subject = "record" | "counter";
 const subjects = ["record", "counter"] as const;

@@ -1,9 +1,9 @@
 import type { CallOptions, EngineError } from "d-engine";
-import type { AppProcess, Result } from "../app-process.js";
-import type { Scene } from "../scene.js";
-import { EPOCH_MS } from "../system/timers.js";
-import type { Change } from "./history.js";
-import { QUEUE_NAME } from "./jobs.js";
+import type { AppProcess, Result } from "../app-process.ts";
+import type { Scene } from "../scene.ts";
+import { EPOCH_MS } from "../system/timers.ts";
+import type { Change } from "./history.ts";
+import { QUEUE_NAME } from "./jobs.ts";
 
 /** The keys that all processes put. Each value is the tag of its write. */
 export const SHARED_KEYS = ["shared/a", "shared/b"];

@@ -1,7 +1,7 @@
-import { expectedBack } from "./expected-back.js";
-import { type History, savedBeforeMs, type Write } from "./history.js";
-import type { Oracle, State } from "./oracle.js";
-import type { Restored } from "./restorer.js";
+import { expectedBack } from "./expected-back.ts";
+import { type History, savedBeforeMs, type Write } from "./history.ts";
+import type { Oracle, State } from "./oracle.ts";
+import type { Restored } from "./restorer.ts";
 
 const shownMax = 5;
 

@@ -1,10 +1,10 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { MINIO_CREDENTIALS, machineMs, PATIENCE_MS, until } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { History } from "./history.js";
-import { MemberProcess } from "./member-process.js";
-import type { Plan } from "./plan.js";
+import { MINIO_CREDENTIALS, machineMs, PATIENCE_MS, until } from "../../../harness/index.ts";
+import { History } from "./history.ts";
+import { MemberProcess } from "./member-process.ts";
+import type { Plan } from "./plan.ts";
 
 export const LOCATION = "s3://bucket/store";
 

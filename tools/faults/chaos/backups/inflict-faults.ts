@@ -1,13 +1,13 @@
-import { assertNever } from "@d-engine/core";
-import { machineMs, PATIENCE_MS, retried } from "@d-engine/harness";
 import type { ClusterAdmin, EngineClient } from "d-engine";
-import type { CleanStop } from "./check-restores.js";
-import type { Fleet } from "./fleet.js";
-import { savedBeforeMs } from "./history.js";
-import type { Oracle } from "./oracle.js";
-import type { OutageProxy } from "./outage-proxy.js";
-import type { Plan, Step } from "./plan.js";
-import type { Restored, Restorer } from "./restorer.js";
+import { assertNever } from "../../../../src/base/invariant.ts";
+import { machineMs, PATIENCE_MS, retried } from "../../../harness/index.ts";
+import type { CleanStop } from "./check-restores.ts";
+import type { Fleet } from "./fleet.ts";
+import { savedBeforeMs } from "./history.ts";
+import type { Oracle } from "./oracle.ts";
+import type { OutageProxy } from "./outage-proxy.ts";
+import type { Plan, Step } from "./plan.ts";
+import type { Restored, Restorer } from "./restorer.ts";
 
 /** The running parts of a round. */
 export interface Stage {

@@ -1,4 +1,4 @@
-import { Prng, retried } from "@d-engine/harness";
+import { Prng, retried } from "../../../harness/index.ts";
 import {
   checkKeys,
   checkLags,
@@ -6,10 +6,10 @@ import {
   checkTime,
   differences,
   exactlyTimed,
-} from "./check-restores.js";
-import type { Outcome, Stage } from "./inflict-faults.js";
-import { readState } from "./oracle.js";
-import type { Span } from "./restorer.js";
+} from "./check-restores.ts";
+import type { Outcome, Stage } from "./inflict-faults.ts";
+import { readState } from "./oracle.ts";
+import type { Span } from "./restorer.ts";
 
 export interface Verdict {
   readonly summary: string;

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { hasMinio, option, runTool, UsageError } from "@d-engine/harness";
-import { playRounds } from "../play-rounds.js";
-import { LAYOUTS, replayCommand } from "./plan.js";
-import { runRound } from "./run-round.js";
+import { hasMinio, option, runTool, UsageError } from "../../../harness/index.ts";
+import { playRounds } from "../play-rounds.ts";
+import { LAYOUTS, replayCommand } from "./plan.ts";
+import { runRound } from "./run-round.ts";
 
 await runTool({
   name: "backup-faults",

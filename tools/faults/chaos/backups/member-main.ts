@@ -1,11 +1,11 @@
 // Runs an engine under load, and prints a `Report` per line. It reads commands from its input.
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { eachLine, machineMs, Prng, retried } from "@d-engine/harness";
 import { type EngineClient, SharedEngine } from "d-engine";
-import type { Report } from "./history.js";
-import type { MemberSetup } from "./member-process.js";
-import { Workload } from "./workload.js";
+import { eachLine, machineMs, Prng, retried } from "../../../harness/index.ts";
+import type { Report } from "./history.ts";
+import type { MemberSetup } from "./member-process.ts";
+import { Workload } from "./workload.ts";
 
 const { config, workload: wanted } = JSON.parse(process.argv[2]!) as MemberSetup;
 const report = (line: Report) => console.log(JSON.stringify(line));

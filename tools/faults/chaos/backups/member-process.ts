@@ -1,16 +1,16 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { PATIENCE_MS, Program, parseObject, until } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { compiled } from "../clients/site.js";
-import type { History, Report } from "./history.js";
+import { PATIENCE_MS, Program, parseObject, until } from "../../../harness/index.ts";
+import { compiled } from "../clients/site.ts";
+import type { History, Report } from "./history.ts";
 
 export interface MemberSetup {
   readonly config: SharedConfig;
   readonly workload: { readonly seed: number; readonly valueBytesMax: number } | undefined;
 }
 
-const script = compiled(join(import.meta.dirname, "member-main.js"));
+const script = compiled(join(import.meta.dirname, "member-main.ts"));
 
 /** A child process that runs an engine: a node of the cluster, or a user of the shared directory. */
 export class MemberProcess {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { until } from "@d-engine/harness";
 import type { EngineClient, KeyRecord, Watch } from "d-engine";
+import { until } from "../../../harness/index.ts";
 
 /** A key's value, version and revisions in one comparable text. */
 export interface Digest {

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, request, type ServerResponse } from "node:http";
 import { pipeline } from "node:stream";
-import { until } from "@d-engine/harness";
+import { until } from "../../../harness/index.ts";
 
 /** `fails` responds with 5xx. With `losesResponses`, writes take effect and reads work. */
 export const OUTAGES = ["refuses", "hangs", "fails", "losesResponses"] as const;

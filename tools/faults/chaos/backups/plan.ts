@@ -1,6 +1,6 @@
-import { Prng } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { OUTAGES, type Outage } from "./outage-proxy.js";
+import { Prng } from "../../../harness/index.ts";
+import { OUTAGES, type Outage } from "./outage-proxy.ts";
 
 /** Processes that share one directory, or three nodes. */
 export const LAYOUTS = ["machine", "cluster"] as const;

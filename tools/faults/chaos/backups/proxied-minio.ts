@@ -1,5 +1,5 @@
-import { type Program, startMinio } from "@d-engine/harness";
-import { OutageProxy } from "./outage-proxy.js";
+import { type Program, startMinio } from "../../../harness/index.ts";
+import { OutageProxy } from "./outage-proxy.ts";
 
 /** A MinIO server on loopback with a bucket called `bucket`, and a proxy in front of it. */
 export class ProxiedMinio implements AsyncDisposable {

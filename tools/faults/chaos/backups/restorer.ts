@@ -2,10 +2,10 @@ import { execFile } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { CLI, machineMs, minioVariables, PATIENCE_MS, retried } from "@d-engine/harness";
 import { EmbeddedEngine } from "d-engine";
-import { LOCATION } from "./fleet.js";
-import { readState, type State } from "./oracle.js";
+import { CLI, machineMs, minioVariables, PATIENCE_MS, retried } from "../../../harness/index.ts";
+import { LOCATION } from "./fleet.ts";
+import { readState, type State } from "./oracle.ts";
 
 export interface Point {
   readonly atMs: number;

@@ -1,14 +1,14 @@
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts, retried } from "@d-engine/harness";
 import { connect, connectAdmin } from "d-engine/client";
-import { Fleet } from "./fleet.js";
-import { inflictFaults } from "./inflict-faults.js";
-import { judgeRound, type Verdict } from "./judge-round.js";
-import { Oracle } from "./oracle.js";
-import { drawPlan, type Plan, type PlanOptions } from "./plan.js";
-import { ProxiedMinio } from "./proxied-minio.js";
-import { Restorer } from "./restorer.js";
+import { freePorts, retried } from "../../../harness/index.ts";
+import { Fleet } from "./fleet.ts";
+import { inflictFaults } from "./inflict-faults.ts";
+import { judgeRound, type Verdict } from "./judge-round.ts";
+import { Oracle } from "./oracle.ts";
+import { drawPlan, type Plan, type PlanOptions } from "./plan.ts";
+import { ProxiedMinio } from "./proxied-minio.ts";
+import { Restorer } from "./restorer.ts";
 
 /** Runs one round in `folder`, where it leaves the bucket, a log and the history. */
 export async function runRound(options: PlanOptions, folder: string): Promise<Verdict> {

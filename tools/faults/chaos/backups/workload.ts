@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { assertNever } from "@d-engine/core";
-import { machineMs, type Prng } from "@d-engine/harness";
 import type { EngineClient } from "d-engine";
 import { acquireLock } from "d-engine/coordination";
 import { queue } from "d-engine/jobs";
-import { EXPIRING } from "./expected-back.js";
-import type { Moment, Report } from "./history.js";
+import { assertNever } from "../../../../src/base/invariant.ts";
+import { machineMs, type Prng } from "../../../harness/index.ts";
+import { EXPIRING } from "./expected-back.ts";
+import type { Moment, Report } from "./history.ts";
 
 const WEIGHTS = {
   put: 10,

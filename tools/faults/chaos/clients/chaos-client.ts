@@ -1,8 +1,8 @@
-import type { Prng } from "@d-engine/harness";
 import type { CallOptions, EngineClient } from "d-engine/client";
 import { isEngineError } from "d-engine/client";
-import { drawKey } from "./key-space.js";
-import type { RecordedOperation } from "./recorded-operation.js";
+import type { Prng } from "../../../harness/index.ts";
+import { drawKey } from "./key-space.ts";
+import type { RecordedOperation } from "./recorded-operation.ts";
 
 export interface ChaosClientOptions {
   readonly name: string;

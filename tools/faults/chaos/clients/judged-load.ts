@@ -1,10 +1,10 @@
-import { checkHistory } from "@d-engine/simulator";
-import { checkFinalState } from "../final-state.js";
-import { HistoryRecorder } from "../history-recorder.js";
-import { keysUntil } from "./key-space.js";
-import type { RecordedOperation } from "./recorded-operation.js";
-import type { Site } from "./site.js";
-import { type SitesOptions, startSites } from "./start-sites.js";
+import { checkHistory } from "../../../../src/simulator/checkers/linearizability.ts";
+import { checkFinalState } from "../final-state.ts";
+import { HistoryRecorder } from "../history-recorder.ts";
+import { keysUntil } from "./key-space.ts";
+import type { RecordedOperation } from "./recorded-operation.ts";
+import type { Site } from "./site.ts";
+import { type SitesOptions, startSites } from "./start-sites.ts";
 
 export interface JudgedLoadOptions extends Omit<SitesOptions, "onOperation"> {
   /** The file that receives the operation history as JSON lines. */

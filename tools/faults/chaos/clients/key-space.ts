@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/harness";
+import type { Prng } from "../../../harness/index.ts";
 
 /** Few keys are active at a time, so that clients contend. */
 const keysPerEpoch = 8;

@@ -6,11 +6,11 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
-import { Prng } from "@d-engine/harness";
 import * as presentBuild from "d-engine/client";
 import { isEngineError } from "d-engine/client";
-import { ChaosClient } from "./chaos-client.js";
-import type { SiteOptions } from "./site-options.js";
+import { Prng } from "../../../harness/index.ts";
+import { ChaosClient } from "./chaos-client.ts";
+import type { SiteOptions } from "./site-options.ts";
 
 const options = JSON.parse(process.argv[2] ?? "") as SiteOptions;
 const startNs = BigInt(options.startNs);

@@ -1,7 +1,7 @@
 import { basename, dirname, join, relative } from "node:path";
-import { Program } from "@d-engine/harness";
-import type { Host } from "../network/host.js";
-import type { NodeLocations } from "../network/network.js";
+import { Program } from "../../../harness/index.ts";
+import type { Host } from "../network/host.ts";
+import type { NodeLocations } from "../network/network.ts";
 
 export interface SiteSetup<Line> {
   readonly network: NodeLocations;

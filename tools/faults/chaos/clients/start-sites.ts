@@ -1,10 +1,10 @@
 import { fileURLToPath } from "node:url";
-import type { Prng } from "@d-engine/harness";
-import type { ChaosCluster } from "../chaos-cluster.js";
-import type { NodeLocations } from "../network/network.js";
-import type { RecordedOperation } from "./recorded-operation.js";
-import { Site } from "./site.js";
-import type { SiteOptions } from "./site-options.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { ChaosCluster } from "../chaos-cluster.ts";
+import type { NodeLocations } from "../network/network.ts";
+import type { RecordedOperation } from "./recorded-operation.ts";
+import { Site } from "./site.ts";
+import type { SiteOptions } from "./site-options.ts";
 
 export interface SitesOptions
   extends Pick<
@@ -20,7 +20,7 @@ export interface SitesOptions
 }
 
 const clientsPerSite = 2;
-const script = fileURLToPath(new URL("./site-main.js", import.meta.url));
+const script = fileURLToPath(new URL("./site-main.ts", import.meta.url));
 
 /** Starts clients on each node's host, plus outside clients that know all nodes. */
 export function startSites(options: SitesOptions): Site<RecordedOperation>[] {

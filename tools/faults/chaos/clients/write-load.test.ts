@@ -1,6 +1,6 @@
 import { EmbeddedEngine } from "d-engine";
 import { expect, it } from "vitest";
-import { WriteLoad } from "./write-load.js";
+import { WriteLoad } from "./write-load.ts";
 
 it.each([false, true])("notices a lost write that was overwritten later: %s", async (loses) => {
   await using engine = await EmbeddedEngine.startInMemory();

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { until } from "@d-engine/harness";
 import type { EngineClient } from "d-engine/client";
 import { isEngineError } from "d-engine/client";
+import { until } from "../../../harness/index.ts";
 
 /** The timing of an acknowledged write, in `performance.now` milliseconds. */
 export interface Acknowledged {

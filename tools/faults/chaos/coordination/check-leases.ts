@@ -1,4 +1,4 @@
-import type { LeasedKey } from "./sighting.js";
+import type { LeasedKey } from "./sighting.ts";
 
 /**
  * Finds keys that expired early. A TTL starts no earlier than when the last renewal was sent, so

@@ -1,4 +1,4 @@
-import type { HeldLock } from "./sighting.js";
+import type { HeldLock } from "./sighting.ts";
 
 /**
  * Checks mutual exclusion. Each holder reports the first and last time at which it certainly held

@@ -1,4 +1,4 @@
-import type { SeenEvent, WatchBegan, WatchEnded, WatchedBatch } from "./sighting.js";
+import type { SeenEvent, WatchBegan, WatchEnded, WatchedBatch } from "./sighting.ts";
 
 interface WatchState {
   readonly afterRevision: number;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { checkLeases } from "./check-leases.js";
-import { checkLocks } from "./check-locks.js";
-import { WatchChecker } from "./check-watches.js";
-import type { HeldLock, SeenEvent } from "./sighting.js";
+import { checkLeases } from "./check-leases.ts";
+import { checkLocks } from "./check-locks.ts";
+import { WatchChecker } from "./check-watches.ts";
+import type { HeldLock, SeenEvent } from "./sighting.ts";
 
 const put = (revision: number, key = "k", value = `v${revision}`): SeenEvent => ({
   revision,

@@ -1,17 +1,17 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import type { Prng } from "@d-engine/harness";
 import { connect } from "d-engine/client";
-import type { ChaosCluster } from "../chaos-cluster.js";
-import { Site } from "../clients/site.js";
-import type { Demand } from "../membership/membership-run.js";
-import { type Host, OUTSIDE } from "../network/host.js";
-import type { Network } from "../network/network.js";
-import { checkLeases } from "./check-leases.js";
-import { checkLocks } from "./check-locks.js";
-import { WatchChecker } from "./check-watches.js";
-import type { HeldLock, LeasedKey, Sighting } from "./sighting.js";
-import type { CoordinationSiteOptions } from "./site-options.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { ChaosCluster } from "../chaos-cluster.ts";
+import { Site } from "../clients/site.ts";
+import type { Demand } from "../membership/membership-run.ts";
+import { type Host, OUTSIDE } from "../network/host.ts";
+import type { Network } from "../network/network.ts";
+import { checkLeases } from "./check-leases.ts";
+import { checkLocks } from "./check-locks.ts";
+import { WatchChecker } from "./check-watches.ts";
+import type { HeldLock, LeasedKey, Sighting } from "./sighting.ts";
+import type { CoordinationSiteOptions } from "./site-options.ts";
 
 export interface CoordinationOptions {
   readonly cluster: ChaosCluster;
@@ -43,7 +43,7 @@ const stallMsMin = 3_000;
 const stallMsMax = 9_000;
 const stallEveryMsMax = 15_000;
 const settledEveryBatches = 10_000;
-const script = fileURLToPath(new URL("./site-main.js", import.meta.url));
+const script = fileURLToPath(new URL("./site-main.ts", import.meta.url));
 
 /** Runs locks, leases and watches on every host for the length of a run, and checks them. */
 export class CoordinationRun {

@@ -1,9 +1,9 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/harness";
 import type { EngineClient } from "d-engine/client";
 import { EngineError, isEngineError } from "d-engine/client";
 import { type Lock, withLock } from "d-engine/coordination";
-import type { HeldLock, Sighting } from "./sighting.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { HeldLock, Sighting } from "./sighting.ts";
 
 export interface HolderOptions {
   readonly name: string;

@@ -1,8 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/harness";
 import type { EngineClient, Lease } from "d-engine/client";
 import { EngineError } from "d-engine/client";
-import type { Sighting } from "./sighting.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { Sighting } from "./sighting.ts";
 
 export interface LesseeOptions {
   readonly name: string;

@@ -3,13 +3,13 @@
  * as JSON lines.
  */
 
-import { Prng } from "@d-engine/harness";
 import { connect, type EngineClient, isEngineError } from "d-engine/client";
-import { runHolder } from "./holder.js";
-import { runLessee } from "./lessee.js";
-import type { Sighting } from "./sighting.js";
-import type { CoordinationSiteOptions } from "./site-options.js";
-import { watchEverything } from "./watcher.js";
+import { Prng } from "../../../harness/index.ts";
+import { runHolder } from "./holder.ts";
+import { runLessee } from "./lessee.ts";
+import type { Sighting } from "./sighting.ts";
+import type { CoordinationSiteOptions } from "./site-options.ts";
+import { watchEverything } from "./watcher.ts";
 
 const options = JSON.parse(process.argv[2] ?? "") as CoordinationSiteOptions;
 const { name, endpoints, locks } = options;

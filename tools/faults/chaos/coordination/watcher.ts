@@ -1,6 +1,6 @@
 import type { EngineClient, Watch, WatchEvent } from "d-engine/client";
 import { isEngineError } from "d-engine/client";
-import type { SeenEvent, Sighting } from "./sighting.js";
+import type { SeenEvent, Sighting } from "./sighting.ts";
 
 export interface WatcherOptions {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { option, printReport, progress, ROOT, runTool } from "@d-engine/harness";
-import { runCrowd } from "./run-crowd.js";
+import { option, printReport, progress, ROOT, runTool } from "../../../harness/index.ts";
+import { runCrowd } from "./run-crowd.ts";
 
 const p99MsMax = 50;
 

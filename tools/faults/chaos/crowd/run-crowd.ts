@@ -2,11 +2,11 @@ import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect } from "d-engine/client";
-import { ChaosCluster } from "../chaos-cluster.js";
-import { Site } from "../clients/site.js";
-import { DirectNetwork } from "../network/direct-network.js";
-import { type Host, OUTSIDE } from "../network/host.js";
-import { type CrowdLine, type CrowdRole, type CrowdSiteOptions, keyAt } from "./site-options.js";
+import { ChaosCluster } from "../chaos-cluster.ts";
+import { Site } from "../clients/site.ts";
+import { DirectNetwork } from "../network/direct-network.ts";
+import { type Host, OUTSIDE } from "../network/host.ts";
+import { type CrowdLine, type CrowdRole, type CrowdSiteOptions, keyAt } from "./site-options.ts";
 
 export interface CrowdOptions {
   /** The root of a checkout in which the packages and this tool are built. */
@@ -30,7 +30,7 @@ const nodeCount = 3;
 const valueBytes = 100;
 const putsAtOnce = 500;
 const stopTimeoutMs = 60_000;
-const site = fileURLToPath(new URL("./site-main.js", import.meta.url));
+const site = fileURLToPath(new URL("./site-main.ts", import.meta.url));
 const busy: readonly CrowdRole[] = ["put", "read", "delete", "watch"];
 
 /**

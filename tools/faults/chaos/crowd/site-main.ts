@@ -2,7 +2,7 @@
 import { createHistogram } from "node:perf_hooks";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, isEngineError, type RemoteClient } from "d-engine/client";
-import { type CrowdLine, type CrowdSiteOptions, keyAt } from "./site-options.js";
+import { type CrowdLine, type CrowdSiteOptions, keyAt } from "./site-options.ts";
 
 const options = JSON.parse(process.argv[2]!) as CrowdSiteOptions;
 const nanosPerMilli = 1e6;

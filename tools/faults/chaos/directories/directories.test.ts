@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { runLostDirectories } from "./lost-directories.js";
+import { runLostDirectories } from "./lost-directories.ts";
 
 it("keeps every acknowledged write when directories are wiped, rolled back or cloned, or when an address is reused", async () => {
   const folder = mkdtempSync(join(tmpdir(), "d-engine-directories-"));

@@ -1,9 +1,9 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
-import { freeAddresses, Prng, until } from "@d-engine/harness";
 import { connect, connectAdmin } from "d-engine/client";
-import { WriteLoad } from "../clients/write-load.js";
-import { MemberFleet } from "./member-fleet.js";
+import { freeAddresses, Prng, until } from "../../../harness/index.ts";
+import { WriteLoad } from "../clients/write-load.ts";
+import { MemberFleet } from "./member-fleet.ts";
 
 export interface LostDirectoriesOptions {
   readonly folder: string;

@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { option, printReport, progress, runTool } from "@d-engine/harness";
-import { runLostDirectories } from "./lost-directories.js";
+import { option, printReport, progress, runTool } from "../../../harness/index.ts";
+import { runLostDirectories } from "./lost-directories.ts";
 
 await runTool({
   name: "directories",

@@ -1,7 +1,7 @@
 import { lstatSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { NodeProcess } from "@d-engine/harness";
+import { NodeProcess } from "../../../harness/index.ts";
 
 export interface FleetOptions {
   /** Holds the data directories, their copies and the logs. */

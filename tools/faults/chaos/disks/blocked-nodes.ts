@@ -2,10 +2,10 @@ import { execFileSync } from "node:child_process";
 import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { NodeProcess } from "@d-engine/harness";
-import { DiskBed, until } from "./disk-bed.js";
-import { GrpcHealth } from "./grpc-health.js";
-import { type DiskScenario, demand } from "./scenario.js";
+import { NodeProcess } from "../../../harness/index.ts";
+import { DiskBed, until } from "./disk-bed.ts";
+import { GrpcHealth } from "./grpc-health.ts";
+import { type DiskScenario, demand } from "./scenario.ts";
 
 const service = "grpc.health.v1.Health";
 

@@ -1,13 +1,13 @@
 import { mkdtempSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freePorts, until as poll, ROOT } from "@d-engine/harness";
 import { connect } from "d-engine/client";
-import { ChaosCluster } from "../chaos-cluster.js";
-import { DirectNetwork } from "../network/direct-network.js";
-import type { Host } from "../network/host.js";
-import { SmallDisk } from "./small-disk.js";
-import { Tampering } from "./tampering.js";
+import { freePorts, until as poll, ROOT } from "../../../harness/index.ts";
+import { ChaosCluster } from "../chaos-cluster.ts";
+import { DirectNetwork } from "../network/direct-network.ts";
+import type { Host } from "../network/host.ts";
+import { SmallDisk } from "./small-disk.ts";
+import { Tampering } from "./tampering.ts";
 
 export interface DiskBedOptions {
   readonly nodes: 1 | 3;

@@ -1,6 +1,6 @@
 import { it } from "vitest";
-import { DISK_SCENARIOS } from "./every-scenario.js";
-import { whyNot } from "./machine.js";
+import { DISK_SCENARIOS } from "./every-scenario.ts";
+import { whyNot } from "./machine.ts";
 
 it.concurrent.for(DISK_SCENARIOS)(
   "a node process on a faulty disk: $group, $name",

@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
-import { Prng } from "@d-engine/harness";
 import type { EngineClient } from "d-engine/client";
 import { queue } from "d-engine/jobs";
-import { pageFilesOf, smallCacheArgs } from "../page-files.js";
-import { DiskBed, until } from "./disk-bed.js";
-import { type DiskScenario, demand, works } from "./scenario.js";
+import { Prng } from "../../../harness/index.ts";
+import { pageFilesOf, smallCacheArgs } from "../page-files.ts";
+import { DiskBed, until } from "./disk-bed.ts";
+import { type DiskScenario, demand, works } from "./scenario.ts";
 
 const MIB = 2 ** 20;
 const callers = 100;

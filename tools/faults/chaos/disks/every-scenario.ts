@@ -1,11 +1,11 @@
-import { blockedNodes } from "./blocked-nodes.js";
-import { drainedDisks } from "./drained-disks.js";
-import { failedPages } from "./failed-pages.js";
-import { failedWrites } from "./failed-writes.js";
-import { fullDisks } from "./full-disks.js";
-import { refusedStarts } from "./refused-starts.js";
-import type { DiskScenario } from "./scenario.js";
-import { slowDisks } from "./slow-disks.js";
+import { blockedNodes } from "./blocked-nodes.ts";
+import { drainedDisks } from "./drained-disks.ts";
+import { failedPages } from "./failed-pages.ts";
+import { failedWrites } from "./failed-writes.ts";
+import { fullDisks } from "./full-disks.ts";
+import { refusedStarts } from "./refused-starts.ts";
+import type { DiskScenario } from "./scenario.ts";
+import { slowDisks } from "./slow-disks.ts";
 
 export const DISK_SCENARIOS: readonly DiskScenario[] = [
   ...failedWrites,

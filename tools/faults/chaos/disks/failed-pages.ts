@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { type EngineClient, isEngineError } from "d-engine/client";
-import { pageFilesOf, smallCacheArgs } from "../page-files.js";
-import { DiskBed, until } from "./disk-bed.js";
-import { type DiskScenario, demand, type Need } from "./scenario.js";
+import { pageFilesOf, smallCacheArgs } from "../page-files.ts";
+import { DiskBed, until } from "./disk-bed.ts";
+import { type DiskScenario, demand, type Need } from "./scenario.ts";
 
 const batchKeys = 100;
 const textOf = (at: number, bytes: number): string => `value ${at} `.padEnd(bytes, ".");

@@ -1,6 +1,6 @@
-import { WriteLoad } from "../clients/write-load.js";
-import { DiskBed, until } from "./disk-bed.js";
-import { type DiskScenario, demand } from "./scenario.js";
+import { WriteLoad } from "../clients/write-load.ts";
+import { DiskBed, until } from "./disk-bed.ts";
+import { type DiskScenario, demand } from "./scenario.ts";
 
 /** Segments so small that a new one is needed every few dozen writes. */
 const shortSegments = ["--segment-bytes", "65536", "--value-bytes-max", "16384"];

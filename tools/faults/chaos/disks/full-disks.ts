@@ -1,8 +1,8 @@
 import { connectAdmin, isEngineError } from "d-engine/client";
 import { queue } from "d-engine/jobs";
-import { DiskBed, until } from "./disk-bed.js";
-import { fillUp } from "./drained-disks.js";
-import { type DiskScenario, demand, works } from "./scenario.js";
+import { DiskBed, until } from "./disk-bed.ts";
+import { fillUp } from "./drained-disks.ts";
+import { type DiskScenario, demand, works } from "./scenario.ts";
 
 type Client = Awaited<ReturnType<DiskBed["connect"]>>;
 

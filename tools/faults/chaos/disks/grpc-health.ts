@@ -1,5 +1,5 @@
-import { create, fromBinary, health, toBinary } from "@d-engine/proto";
 import { Client, type ClientReadableStream, credentials } from "@grpc/grpc-js";
+import { create, fromBinary, health, toBinary } from "../../../../src/wire/proto/index.ts";
 
 const path = (method: "Check" | "Watch"): string => `/grpc.health.v1.Health/${method}`;
 const checkTimeoutMs = 1_000;

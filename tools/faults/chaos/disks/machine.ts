@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import type { Need } from "./scenario.js";
+import type { Need } from "./scenario.ts";
 
 /** Returns why this machine cannot meet `needs`, or `undefined` if it can. */
 export function whyNot(needs: readonly Need[]): string | undefined {

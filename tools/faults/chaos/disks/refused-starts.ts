@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { NodeProcess } from "@d-engine/harness";
-import { DiskBed } from "./disk-bed.js";
-import { type DiskScenario, demand } from "./scenario.js";
+import { NodeProcess } from "../../../harness/index.ts";
+import { DiskBed } from "./disk-bed.ts";
+import { type DiskScenario, demand } from "./scenario.ts";
 
 const startTimeoutMs = 30_000;
 

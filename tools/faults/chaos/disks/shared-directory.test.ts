@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EmbeddedEngine, SharedEngine } from "d-engine";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ended, SharedProcesses } from "../../../../packages/d-engine/test/shared-processes.js";
-import { whyNot } from "./machine.js";
-import { SmallDisk } from "./small-disk.js";
+import { ended, SharedProcesses } from "../../../../test/host/shared-processes.ts";
+import { whyNot } from "./machine.ts";
+import { SmallDisk } from "./small-disk.ts";
 
 let root: string;
 let directory: string;

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { WriteLoad } from "../clients/write-load.js";
-import { DiskBed, until } from "./disk-bed.js";
-import { type DiskScenario, demand } from "./scenario.js";
+import { WriteLoad } from "../clients/write-load.ts";
+import { DiskBed, until } from "./disk-bed.ts";
+import { type DiskScenario, demand } from "./scenario.ts";
 
 const syncSeconds = 5;
 

@@ -1,5 +1,5 @@
 import { readFileSync, rmSync } from "node:fs";
-import { Program } from "@d-engine/harness";
+import { Program } from "../../../harness/index.ts";
 
 export interface TamperingOptions {
   /** The target process, including all its threads. */

@@ -1,9 +1,13 @@
-import type { Prng } from "@d-engine/harness";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { KV } from "@d-engine/proto/etcd";
-import { drawKey } from "../clients/key-space.js";
-import type { RecordedOperation } from "../clients/recorded-operation.js";
-import type { MemberCalls, Method } from "./member-calls.js";
+import { KV } from "../../../../src/wire/proto/etcd.ts";
+import type {
+  DescMessage,
+  MessageInitShape,
+  MessageShape,
+} from "../../../../src/wire/proto/index.ts";
+import type { Prng } from "../../../harness/index.ts";
+import { drawKey } from "../clients/key-space.ts";
+import type { RecordedOperation } from "../clients/recorded-operation.ts";
+import type { MemberCalls, Method } from "./member-calls.ts";
 
 export interface EtcdClientOptions {
   readonly name: string;

@@ -1,15 +1,15 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/harness";
-import type { ChaosCluster } from "../chaos-cluster.js";
-import type { RecordedOperation } from "../clients/recorded-operation.js";
-import { WatchChecker } from "../coordination/check-watches.js";
-import type { Sighting } from "../coordination/sighting.js";
-import type { Demand } from "../membership/membership-run.js";
-import type { NodeLocations } from "../network/network.js";
-import { EtcdClient } from "./etcd-client.js";
-import { EtcdWatcher } from "./etcd-watcher.js";
-import { MemberCalls } from "./member-calls.js";
-import { WrittenValues } from "./written-values.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { ChaosCluster } from "../chaos-cluster.ts";
+import type { RecordedOperation } from "../clients/recorded-operation.ts";
+import { WatchChecker } from "../coordination/check-watches.ts";
+import type { Sighting } from "../coordination/sighting.ts";
+import type { Demand } from "../membership/membership-run.ts";
+import type { NodeLocations } from "../network/network.ts";
+import { EtcdClient } from "./etcd-client.ts";
+import { EtcdWatcher } from "./etcd-watcher.ts";
+import { MemberCalls } from "./member-calls.ts";
+import { WrittenValues } from "./written-values.ts";
 
 export interface EtcdRunOptions {
   readonly cluster: ChaosCluster;

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { EtcdWatcher } from "./etcd-watcher.js";
-import type { MemberCalls } from "./member-calls.js";
+import { EtcdWatcher } from "./etcd-watcher.ts";
+import type { MemberCalls } from "./member-calls.ts";
 
 it("resumes at the same revision if a stream ends before it has replayed anything", async () => {
   const watcher = new EtcdWatcher("w", () => undefined);

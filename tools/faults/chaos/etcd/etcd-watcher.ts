@@ -1,6 +1,10 @@
-import { Watch, type WatchCreateRequest, type WatchResponse } from "@d-engine/proto/etcd";
-import type { SeenEvent, Sighting } from "../coordination/sighting.js";
-import type { MemberCalls } from "./member-calls.js";
+import {
+  Watch,
+  type WatchCreateRequest,
+  type WatchResponse,
+} from "../../../../src/wire/proto/etcd.ts";
+import type { SeenEvent, Sighting } from "../coordination/sighting.ts";
+import type { MemberCalls } from "./member-calls.ts";
 
 /**
  * Watches all keys the way etcd's Go client does: after a disconnect it transparently resumes on

@@ -1,7 +1,14 @@
-import { nodeChannel } from "@d-engine/client/internal";
-import type { DescMessage, MessageInitShape, MessageShape } from "@d-engine/proto";
-import { create, fromBinary, toBinary } from "@d-engine/proto";
-import { callStatusName, type NodeChannel } from "@d-engine/rpc";
+import { nodeChannel } from "../../../../src/client/connections/default-ports.ts";
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  type MessageInitShape,
+  type MessageShape,
+  toBinary,
+} from "../../../../src/wire/proto/index.ts";
+import { callStatusName } from "../../../../src/wire/rpc/call-status.ts";
+import type { NodeChannel } from "../../../../src/wire/rpc/call-types.ts";
 
 /** A gRPC method with its request and response types. */
 export interface Method<Request extends DescMessage, Response extends DescMessage> {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import type { RecordedOperation } from "../clients/recorded-operation.js";
-import { WrittenValues } from "./written-values.js";
+import type { RecordedOperation } from "../clients/recorded-operation.ts";
+import { WrittenValues } from "./written-values.ts";
 
 const put = (value: string, more: Partial<RecordedOperation>): RecordedOperation => ({
   ...{ client: "c", op: "put", key: "k", value, call: 1, return: 2, status: "ok" },

@@ -1,5 +1,5 @@
-import type { RecordedOperation } from "../clients/recorded-operation.js";
-import type { WatchedBatch } from "../coordination/sighting.js";
+import type { RecordedOperation } from "../clients/recorded-operation.ts";
+import type { WatchedBatch } from "../coordination/sighting.ts";
 
 /**
  * Compares the results of writes with what watches saw. Each value is written by exactly one call,

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { seed } from "../../../checks/seed.js";
-import { type FailoverReport, runFailover } from "./run-failover.js";
+import { seed } from "../../../checks/seed.ts";
+import { type FailoverReport, runFailover } from "./run-failover.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const electionTimeoutMs = 500;

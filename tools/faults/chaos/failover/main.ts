@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { option, printReport, progress, ROOT, runTool } from "@d-engine/harness";
-import { runFailover } from "./run-failover.js";
+import { option, printReport, progress, ROOT, runTool } from "../../../harness/index.ts";
+import { runFailover } from "./run-failover.ts";
 
 const medianMax = 1.8;
 const p99Max = 2.5;

@@ -1,12 +1,12 @@
 import { mkdir, rm } from "node:fs/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng } from "@d-engine/harness";
 import { connect } from "d-engine/client";
-import { ChaosCluster } from "../chaos-cluster.js";
-import { WriteLoad } from "../clients/write-load.js";
-import { DirectNetwork } from "../network/direct-network.js";
-import type { Host } from "../network/host.js";
-import { type Distribution, distributionOf } from "./statistics.js";
+import { Prng } from "../../../harness/index.ts";
+import { ChaosCluster } from "../chaos-cluster.ts";
+import { WriteLoad } from "../clients/write-load.ts";
+import { DirectNetwork } from "../network/direct-network.ts";
+import type { Host } from "../network/host.ts";
+import { type Distribution, distributionOf } from "./statistics.ts";
 
 export interface FailoverOptions {
   readonly root: string;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { distributionOf } from "./statistics.js";
+import { distributionOf } from "./statistics.ts";
 
 describe("distributionOf", () => {
   it.each([

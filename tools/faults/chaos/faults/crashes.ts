@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Host } from "../network/host.js";
-import { nextPageFile } from "../page-files.js";
+import type { Host } from "../network/host.ts";
+import { nextPageFile } from "../page-files.ts";
 import {
   awaitLeader,
   drawTimeouts,
@@ -8,7 +8,7 @@ import {
   type FaultContext,
   killableNodes,
   minorityOf,
-} from "./fault.js";
+} from "./fault.ts";
 
 /** The probability that a node is killed again during startup. */
 const killInStartShare = 0.25;

@@ -1,5 +1,5 @@
-import type { Prng } from "@d-engine/harness";
-import type { Network } from "../network/network.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { Network } from "../network/network.ts";
 import {
   killAll,
   killLeader,
@@ -7,17 +7,17 @@ import {
   killOne,
   restartLeader,
   restartOne,
-} from "./crashes.js";
-import type { Fault } from "./fault.js";
-import { resetConnections, slowLinks } from "./links.js";
+} from "./crashes.ts";
+import type { Fault } from "./fault.ts";
+import { resetConnections, slowLinks } from "./links.ts";
 import {
   cutOneLink,
   followerOneWay,
   isolateLeader,
   leaderOneWay,
   splitMinority,
-} from "./partitions.js";
-import { pauseFollowers, pauseLeader, pauseWave } from "./pauses.js";
+} from "./partitions.ts";
+import { pauseFollowers, pauseLeader, pauseWave } from "./pauses.ts";
 
 /** Every fault class, by the name used in reports. */
 export const FAULTS = {

@@ -1,7 +1,7 @@
-import type { Prng } from "@d-engine/harness";
-import type { ChaosCluster } from "../chaos-cluster.js";
-import { type Host, OUTSIDE } from "../network/host.js";
-import type { Network } from "../network/network.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { ChaosCluster } from "../chaos-cluster.ts";
+import { type Host, OUTSIDE } from "../network/host.ts";
+import type { Network } from "../network/network.ts";
 
 /** The cluster, network and randomness that a fault acts on. */
 export interface FaultContext {

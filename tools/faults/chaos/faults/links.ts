@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { allHosts, drawTimeouts, type Fault } from "./fault.js";
+import { allHosts, drawTimeouts, type Fault } from "./fault.ts";
 
 /** Repeatedly resets connections, without blocking reconnects. */
 export const resetConnections: Fault = async (context) => {

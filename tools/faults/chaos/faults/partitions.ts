@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { type Host, OUTSIDE } from "../network/host.js";
+import { type Host, OUTSIDE } from "../network/host.ts";
 import {
   allHosts,
   awaitLeader,
@@ -7,7 +7,7 @@ import {
   type Fault,
   type FaultContext,
   minorityOf,
-} from "./fault.js";
+} from "./fault.ts";
 
 /** A one-way link between two hosts. */
 type Link = readonly [from: Host, to: Host];

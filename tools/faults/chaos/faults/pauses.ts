@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Host } from "../network/host.js";
-import { awaitLeader, drawTimeouts, type Fault, type FaultContext } from "./fault.js";
+import type { Host } from "../network/host.ts";
+import { awaitLeader, drawTimeouts, type Fault, type FaultContext } from "./fault.ts";
 
 /** Freezes the leader for a while, without warning. */
 export const pauseLeader: Fault = async (context) => {

@@ -1,10 +1,10 @@
-import { runFeatureRound } from "./features/process-stage.js";
-import type { RoundOptions, RoundSetup } from "./participant-process.js";
-import { type Api, NEIGHBOR_ROUNDS, ROUNDS } from "./plan.js";
-import type { RoundReport } from "./round-report.js";
-import { runRound } from "./run-round.js";
-import { isSetback, SETBACK_ROUNDS } from "./setbacks/setback-plan.js";
-import { runSetbackRound } from "./setbacks/setback-round.js";
+import { runFeatureRound } from "./features/process-stage.ts";
+import type { RoundOptions, RoundSetup } from "./participant-process.ts";
+import { type Api, NEIGHBOR_ROUNDS, ROUNDS } from "./plan.ts";
+import type { RoundReport } from "./round-report.ts";
+import { runRound } from "./run-round.ts";
+import { isSetback, SETBACK_ROUNDS } from "./setbacks/setback-plan.ts";
+import { runSetbackRound } from "./setbacks/setback-round.ts";
 
 export const ALL_ROUNDS = [...ROUNDS, ...NEIGHBOR_ROUNDS, "features", ...SETBACK_ROUNDS] as const;
 

@@ -1,8 +1,8 @@
 import type * as Bullmq from "bullmq";
 import type * as Adapter from "d-engine/adapters/bullmq";
-import type { ApiSetup, JobApi } from "./job-api.js";
-import type { Keep, Plan, PlannedJob } from "./plan.js";
-import { dataOf } from "./texts.js";
+import type { ApiSetup, JobApi } from "./job-api.ts";
+import type { Keep, Plan, PlannedJob } from "./plan.ts";
+import { dataOf } from "./texts.ts";
 
 const connection = {};
 

@@ -1,6 +1,6 @@
-import { type History, isFinal, type JobHistory, type Run, type Violation } from "./history.js";
-import type { Finished } from "./journal.js";
-import { type PlannedJob, VALUE_BYTES_MAX } from "./plan.js";
+import { type History, isFinal, type JobHistory, type Run, type Violation } from "./history.ts";
+import type { Finished } from "./journal.ts";
+import { type PlannedJob, VALUE_BYTES_MAX } from "./plan.ts";
 
 const rules = {
   add: "an add fails only for its size, a full store or a kill",

@@ -1,5 +1,5 @@
-import { ParticipantProcess, type RoundSetup } from "./participant-process.js";
-import type { RoundControl } from "./round-control.js";
+import { ParticipantProcess, type RoundSetup } from "./participant-process.ts";
+import type { RoundControl } from "./round-control.ts";
 
 /** The processes of a round, which share one directory. */
 export class Crew<Role> {

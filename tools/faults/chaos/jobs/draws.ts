@@ -1,4 +1,4 @@
-import type { Prng } from "@d-engine/harness";
+import type { Prng } from "../../../harness/index.ts";
 
 export function times<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => make(index));

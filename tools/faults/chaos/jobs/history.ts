@@ -1,6 +1,6 @@
-import { assertNever } from "@d-engine/core";
-import type { Entry, Finished } from "./journal.js";
-import { jobsOf, type Plan, type PlannedJob } from "./plan.js";
+import { assertNever } from "../../../../src/base/invariant.ts";
+import type { Entry, Finished } from "./journal.ts";
+import { jobsOf, type Plan, type PlannedJob } from "./plan.ts";
 
 /** One call of a handler. */
 export interface Run {

@@ -1,5 +1,5 @@
 import type { EngineClient } from "d-engine";
-import type { Plan, PlannedJob } from "./plan.js";
+import type { Plan, PlannedJob } from "./plan.ts";
 
 export interface Attempt {
   readonly id: string;

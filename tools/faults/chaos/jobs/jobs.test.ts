@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "vitest";
-import { seed } from "../../../checks/seed.js";
-import { isBeforeRelease } from "../../../checks/thorough.js";
-import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.js";
-import { APIS, replayCommand } from "./plan.js";
+import { seed } from "../../../checks/seed.ts";
+import { isBeforeRelease } from "../../../checks/thorough.ts";
+import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.ts";
+import { APIS, replayCommand } from "./plan.ts";
 
 const build = join(import.meta.dirname, "../../../..");
 

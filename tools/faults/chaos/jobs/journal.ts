@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { machineMs, parseObject } from "@d-engine/harness";
+import { machineMs, parseObject } from "../../../harness/index.ts";
 
 /** The stored form of a finished job, compared with the plan by the process that has read it. */
 export type Finished =

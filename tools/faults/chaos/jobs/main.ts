@@ -1,12 +1,19 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { option, progress, ROOT, runTool, UsageError, type ValuesOf } from "@d-engine/harness";
-import { playRounds, type Round } from "../play-rounds.js";
-import { buildOf, commitOf } from "../versions/old-build.js";
-import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.js";
-import { JUDGED_MINUTES_MIN } from "./application/application-plan.js";
-import { playApplication, reportApplication } from "./application/play-application.js";
-import { APIS, ROUNDS, replayCommand } from "./plan.js";
+import {
+  option,
+  progress,
+  ROOT,
+  runTool,
+  UsageError,
+  type ValuesOf,
+} from "../../../harness/index.ts";
+import { playRounds, type Round } from "../play-rounds.ts";
+import { buildOf, commitOf } from "../versions/old-build.ts";
+import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.ts";
+import { JUDGED_MINUTES_MIN } from "./application/application-plan.ts";
+import { playApplication, reportApplication } from "./application/play-application.ts";
+import { APIS, ROUNDS, replayCommand } from "./plan.ts";
 
 const about = `Runs jobs through queue() and BullMQ in processes that share a directory, and kills and blocks
 those processes. Payloads, results and errors range from 0 bytes to beyond the limit. Each seed has

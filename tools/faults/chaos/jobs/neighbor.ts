@@ -7,8 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { SharedEngine } from "d-engine";
 import type * as Coordination from "d-engine/coordination";
 import type * as Jobs from "d-engine/jobs";
-import { times } from "./draws.js";
-import type { Journal } from "./journal.js";
+import { times } from "./draws.ts";
+import type { Journal } from "./journal.ts";
 
 const keysPerWrite = 2_000;
 /** With fewer keys or a shorter wait, a call may come after the last removal by chance. */

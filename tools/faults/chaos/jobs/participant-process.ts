@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { CalledProcess, type Calls, type Exit } from "@d-engine/harness";
-import { compiled } from "../clients/site.js";
-import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.js";
-import type { ApplicationOptions } from "./application/application-plan.js";
-import type { FeatureOptions } from "./features/feature-plan.js";
-import type { PlanOptions } from "./plan.js";
-import type { SetbackOptions } from "./setbacks/setback-plan.js";
+import { CalledProcess, type Calls, type Exit } from "../../../harness/index.ts";
+import { compiled } from "../clients/site.ts";
+import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.ts";
+import type { ApplicationOptions } from "./application/application-plan.ts";
+import type { FeatureOptions } from "./features/feature-plan.ts";
+import type { PlanOptions } from "./plan.ts";
+import type { SetbackOptions } from "./setbacks/setback-plan.ts";
 
 export type RoundOptions = PlanOptions | FeatureOptions | SetbackOptions;
 
@@ -28,7 +28,7 @@ interface CommonCalls {
   block(forMs: number, computes: boolean): void;
 }
 
-const script = compiled(join(import.meta.dirname, "participant-main.js"));
+const script = compiled(join(import.meta.dirname, "participant-main.ts"));
 
 /** A child process that shares the round's directory, and runs the `Role` of that round. */
 export class ParticipantProcess<Role> extends CalledProcess<Role> {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SharedEngine } from "d-engine";
-import type { ApiWorker, Attempt, JobApi, StoredJob } from "./job-api.js";
-import type { Finished, Journal } from "./journal.js";
-import { jobsOf, type Plan, type PlannedJob, VALUE_BYTES_MAX } from "./plan.js";
-import { dataOf, errorOf, glimpse, resultOf } from "./texts.js";
+import type { ApiWorker, Attempt, JobApi, StoredJob } from "./job-api.ts";
+import type { Finished, Journal } from "./journal.ts";
+import { jobsOf, type Plan, type PlannedJob, VALUE_BYTES_MAX } from "./plan.ts";
+import { dataOf, errorOf, glimpse, resultOf } from "./texts.ts";
 
 /** Limits on the jobs that are added at once. */
 const batchMax = { jobs: 50, bytes: 256 * 1_024 };

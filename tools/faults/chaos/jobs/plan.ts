@@ -1,5 +1,5 @@
-import { Prng } from "@d-engine/harness";
-import { logUniformInteger, times } from "./draws.js";
+import { Prng } from "../../../harness/index.ts";
+import { logUniformInteger, times } from "./draws.ts";
 
 export const APIS = ["queue", "bullmq"] as const;
 export type Api = (typeof APIS)[number];

@@ -1,7 +1,7 @@
 import type * as Jobs from "d-engine/jobs";
-import type { ApiSetup, JobApi } from "./job-api.js";
-import type { Keep, PlannedJob } from "./plan.js";
-import { dataOf } from "./texts.js";
+import type { ApiSetup, JobApi } from "./job-api.ts";
+import type { Keep, PlannedJob } from "./plan.ts";
+import { dataOf } from "./texts.ts";
 
 export function queueApi({ plan, client, load, onError }: ApiSetup): JobApi {
   const jobs = (load("d-engine/jobs") as typeof Jobs).queue(client, "work");

@@ -1,4 +1,4 @@
-import type { Violation } from "./history.js";
+import type { Violation } from "./history.ts";
 
 const pollMs = 20;
 

@@ -1,4 +1,4 @@
-import type { History, JobHistory, Violation } from "./history.js";
+import type { History, JobHistory, Violation } from "./history.ts";
 
 export interface RoundReport {
   /** One line on what the round has done. */

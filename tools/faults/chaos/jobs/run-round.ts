@@ -1,16 +1,16 @@
 import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { machineMs } from "@d-engine/harness";
-import { checkJobs, findWaiting } from "./check-jobs.js";
-import { Crew } from "./crew.js";
-import { History, isFinal, type JobHistory } from "./history.js";
-import { Journal } from "./journal.js";
-import { EXPIRED_KEYS_MIN, type Neighbor } from "./neighbor.js";
-import type { Participant } from "./participant.js";
-import type { ParticipantProcess, RoundSetup } from "./participant-process.js";
-import { drawPlan, type Fault, type Plan, type PlanOptions, type Wave } from "./plan.js";
-import { RoundControl } from "./round-control.js";
-import { type RoundReport, reportOf } from "./round-report.js";
+import { machineMs } from "../../../harness/index.ts";
+import { checkJobs, findWaiting } from "./check-jobs.ts";
+import { Crew } from "./crew.ts";
+import { History, isFinal, type JobHistory } from "./history.ts";
+import { Journal } from "./journal.ts";
+import { EXPIRED_KEYS_MIN, type Neighbor } from "./neighbor.ts";
+import type { Participant } from "./participant.ts";
+import type { ParticipantProcess, RoundSetup } from "./participant-process.ts";
+import { drawPlan, type Fault, type Plan, type PlanOptions, type Wave } from "./plan.ts";
+import { RoundControl } from "./round-control.ts";
+import { type RoundReport, reportOf } from "./round-report.ts";
 
 /** A job may be due for this long beside an idle worker, not counting faults. */
 const waitMsMax = 20_000;

@@ -1,4 +1,4 @@
-import type { PlannedJob } from "./plan.js";
+import type { PlannedJob } from "./plan.ts";
 
 // Every text names its job and purpose, so that a text from elsewhere is never taken for it.
 

@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { CalledProcess } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { compiled } from "../clients/site.js";
-import { type Growth, growthsOf, KIB, type Limits, MIB } from "./growth.js";
-import { type Census, compareCensuses, readCensus } from "./heap-census.js";
-import type { MeasuredProcess } from "./measured-process.js";
-import { OPERATIONS, type OperationName } from "./operations.js";
-import { MEASURED_ENVIRONMENT, type Usage } from "./read-usage.js";
+import { CalledProcess } from "../../../harness/index.ts";
+import { compiled } from "../clients/site.ts";
+import { type Growth, growthsOf, KIB, type Limits, MIB } from "./growth.ts";
+import { type Census, compareCensuses, readCensus } from "./heap-census.ts";
+import type { MeasuredProcess } from "./measured-process.ts";
+import { OPERATIONS, type OperationName } from "./operations.ts";
+import { MEASURED_ENVIRONMENT, type Usage } from "./read-usage.ts";
 
 export type KindName = OperationName | "guests";
 export const KIND_NAMES = ["guests", ...Object.keys(OPERATIONS)] as readonly KindName[];
@@ -23,7 +23,7 @@ const objectBytesMax = { host: 192 * KIB, guest: 64 * KIB, visitor: 32 * KIB };
  * 4,096 uploads, so more of them would look like a leak.
  */
 const [visits, kills] = [30, 4];
-const script = compiled(join(import.meta.dirname, "measured-main.js"));
+const script = compiled(join(import.meta.dirname, "measured-main.ts"));
 
 /** Runs rounds of operations in processes that share a directory, and measures what stays behind. */
 export class LeakCheck implements AsyncDisposable {

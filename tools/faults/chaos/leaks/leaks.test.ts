@@ -2,9 +2,9 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { hasGlibc } from "./allocator.js";
-import { leaksOf } from "./growth.js";
-import { LeakCheck } from "./leak-check.js";
+import { hasGlibc } from "./allocator.ts";
+import { leaksOf } from "./growth.ts";
+import { LeakCheck } from "./leak-check.ts";
 
 // `npm run leaks -- --only KIND` narrows a failure down.
 describe("a host and its guests", { timeout: 300_000 }, () => {

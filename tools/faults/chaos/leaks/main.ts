@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { option, printReport, runTool } from "@d-engine/harness";
-import { describeGrowth, leaksOf } from "./growth.js";
-import { KIND_NAMES, LeakCheck } from "./leak-check.js";
+import { option, printReport, runTool } from "../../../harness/index.ts";
+import { describeGrowth, leaksOf } from "./growth.ts";
+import { KIND_NAMES, LeakCheck } from "./leak-check.ts";
 
 await runTool({
   name: "leaks",

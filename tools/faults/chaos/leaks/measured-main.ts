@@ -1,5 +1,5 @@
-import { serveCalls } from "@d-engine/harness/serve-calls";
-import { MeasuredProcess } from "./measured-process.js";
+import { serveCalls } from "../../../harness/serve-calls.ts";
+import { MeasuredProcess } from "./measured-process.ts";
 
 const [name, config] = process.argv.slice(2);
 process.on("disconnect", () => process.exit());

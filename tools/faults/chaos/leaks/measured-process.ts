@@ -7,8 +7,8 @@ import {
   type Operation,
   type OperationName,
   visit,
-} from "./operations.js";
-import { readUsage, type Usage } from "./read-usage.js";
+} from "./operations.ts";
+import { readUsage, type Usage } from "./read-usage.ts";
 
 /** The calls that each process of the leak check serves. */
 export class MeasuredProcess {

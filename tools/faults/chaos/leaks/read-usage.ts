@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
-import { loadFreeBytesReader } from "./allocator.js";
+import { loadFreeBytesReader } from "./allocator.ts";
 
 /** What a process holds after a full garbage collection. Only Linux reports the optional fields. */
 export interface Usage {

@@ -1,5 +1,4 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/harness";
 import {
   type ClusterAdmin,
   type ClusterMembers,
@@ -8,12 +7,13 @@ import {
   isEngineError,
   type MemberInfo,
 } from "d-engine/client";
-import type { ChaosCluster, JoinAs } from "../chaos-cluster.js";
-import type { Host } from "../network/host.js";
-import type { NodeLocations } from "../network/network.js";
-import type { Turns } from "../turns.js";
-import { type MembershipCounts, noChanges } from "./membership-counts.js";
-import { type Settled, settle } from "./settle.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { ChaosCluster, JoinAs } from "../chaos-cluster.ts";
+import type { Host } from "../network/host.ts";
+import type { NodeLocations } from "../network/network.ts";
+import type { Turns } from "../turns.ts";
+import { type MembershipCounts, noChanges } from "./membership-counts.ts";
+import { type Settled, settle } from "./settle.ts";
 
 export interface MemberDriverOptions {
   readonly cluster: ChaosCluster;

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { connectAdmin } from "d-engine/client";
-import { runBallast } from "./ballast.js";
-import { runCompactions } from "./compactions.js";
-import { MemberDriver, type MemberDriverOptions } from "./member-driver.js";
-import { changesOf, type MembershipCounts } from "./membership-counts.js";
-import type { SnapshotCounts } from "./snapshot-tally.js";
+import { runBallast } from "./ballast.ts";
+import { runCompactions } from "./compactions.ts";
+import { MemberDriver, type MemberDriverOptions } from "./member-driver.ts";
+import { changesOf, type MembershipCounts } from "./membership-counts.ts";
+import type { SnapshotCounts } from "./snapshot-tally.ts";
 
 /** Records a shortfall if the run's count of something is below the required minimum. */
 export type Demand = (what: string, have: number, need: number) => void;

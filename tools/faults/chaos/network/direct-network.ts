@@ -1,6 +1,6 @@
-import { freePorts } from "@d-engine/harness";
-import type { Host } from "./host.js";
-import type { NodeLocations } from "./network.js";
+import { freePorts } from "../../../harness/index.ts";
+import type { Host } from "./host.ts";
+import type { NodeLocations } from "./network.ts";
 
 /** Nodes on local ports, with no proxy in between. */
 export class DirectNetwork implements NodeLocations {

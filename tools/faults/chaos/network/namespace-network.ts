@@ -1,8 +1,8 @@
 import { execFile, execFileSync } from "node:child_process";
 import { promisify } from "node:util";
-import type { Prng } from "@d-engine/harness";
-import { type Host, OUTSIDE } from "./host.js";
-import type { Network } from "./network.js";
+import type { Prng } from "../../../harness/index.ts";
+import { type Host, OUTSIDE } from "./host.ts";
+import type { Network } from "./network.ts";
 
 const run = promisify(execFile);
 

@@ -1,4 +1,4 @@
-import type { Host } from "./host.js";
+import type { Host } from "./host.ts";
 
 /** Locates the nodes of a cluster. */
 export interface NodeLocations {

@@ -1,7 +1,7 @@
-import type { Prng } from "@d-engine/harness";
-import { NamespaceNetwork } from "./namespace-network.js";
-import type { Network } from "./network.js";
-import { ProxyNetwork } from "./proxy-network.js";
+import type { Prng } from "../../../harness/index.ts";
+import { NamespaceNetwork } from "./namespace-network.ts";
+import type { Network } from "./network.ts";
+import { ProxyNetwork } from "./proxy-network.ts";
 
 /** Opens the network for a run. Rejects with the reason if this machine does not support it. */
 export async function openNetwork(

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import type { Gate } from "./gate.js";
+import type { Gate } from "./gate.ts";
 
 /** The sender gets backpressure once this many bytes are held back. */
 const heldBytesMax = 256 * 1024;

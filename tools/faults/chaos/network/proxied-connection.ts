@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
-import type { Gate } from "./gate.js";
-import { Pipe } from "./pipe.js";
+import type { Gate } from "./gate.ts";
+import { Pipe } from "./pipe.ts";
 
 export interface ProxiedConnectionOptions {
   readonly caller: Socket;

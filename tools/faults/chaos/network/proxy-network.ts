@@ -1,10 +1,10 @@
 import { createServer, type Server, type Socket } from "node:net";
-import { freePorts } from "@d-engine/harness";
-import { Gate } from "./gate.js";
-import type { Host } from "./host.js";
-import type { Network } from "./network.js";
-import { ProxiedConnection } from "./proxied-connection.js";
-import { SocketOwners } from "./socket-owner.js";
+import { freePorts } from "../../../harness/index.ts";
+import { Gate } from "./gate.ts";
+import type { Host } from "./host.ts";
+import type { Network } from "./network.ts";
+import { ProxiedConnection } from "./proxied-connection.ts";
+import { SocketOwners } from "./socket-owner.ts";
 
 interface Listener {
   readonly node: Host;

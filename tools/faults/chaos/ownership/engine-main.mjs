@@ -2,7 +2,7 @@
 
 import { closeSync, openSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { reportedError, serveCalls } from "@d-engine/harness/serve-calls";
+import { reportedError, serveCalls } from "../../../harness/serve-calls.ts";
 
 const options = JSON.parse(process.argv[2] ?? "{}");
 if (options.platform) Object.defineProperty(process, "platform", { value: options.platform });

@@ -1,7 +1,7 @@
 import { readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
-import { CalledProcess } from "@d-engine/harness";
-import type { ReportedError } from "@d-engine/harness/serve-calls";
+import { CalledProcess } from "../../../harness/index.ts";
+import type { ReportedError } from "../../../harness/serve-calls.ts";
 
 export interface EngineOptions {
   readonly dataDir: string;

@@ -1,7 +1,7 @@
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { option, printReport, progress, runTool } from "@d-engine/harness";
-import { runOwnership } from "./run-ownership.js";
+import { option, printReport, progress, runTool } from "../../../harness/index.ts";
+import { runOwnership } from "./run-ownership.ts";
 
 await runTool({
   name: "ownership",

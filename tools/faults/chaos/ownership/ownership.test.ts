@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "vitest";
-import { FAULTS, runOwnership } from "./run-ownership.js";
+import { FAULTS, runOwnership } from "./run-ownership.ts";
 
 it.concurrent.for([
   { seed: 1, processes: 2, platform: "darwin" },

@@ -3,9 +3,9 @@ import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { CLI, machineMs, Prng, removeInUse } from "@d-engine/harness";
-import { EngineProcess } from "./engine-process.js";
-import { type Acknowledged, SETTINGS, SharedStore, soon } from "./shared-store.js";
+import { CLI, machineMs, Prng, removeInUse } from "../../../harness/index.ts";
+import { EngineProcess } from "./engine-process.ts";
+import { type Acknowledged, SETTINGS, SharedStore, soon } from "./shared-store.ts";
 
 export interface OwnershipOptions {
   readonly folder: string;

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "@d-engine/harness";
-import { type EngineOptions, EngineProcess } from "./engine-process.js";
+import { until } from "../../../harness/index.ts";
+import { type EngineOptions, EngineProcess } from "./engine-process.ts";
 
 export interface Acknowledged {
   readonly key: string;

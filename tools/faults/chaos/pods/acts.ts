@@ -1,5 +1,5 @@
-import { PODS, type PodSet, type PodTemplate } from "./pod-set.js";
-import type { ServiceGaps } from "./service-gaps.js";
+import { PODS, type PodSet, type PodTemplate } from "./pod-set.ts";
+import type { ServiceGaps } from "./service-gaps.ts";
 
 export interface ActOptions {
   readonly pods: PodSet;

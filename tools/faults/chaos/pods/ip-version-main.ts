@@ -7,8 +7,8 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { NodeProcess } from "@d-engine/harness";
 import { connect } from "d-engine/client";
+import { NodeProcess } from "../../../harness/index.ts";
 
 export interface IpVersionRun {
   readonly version: 4 | 6;

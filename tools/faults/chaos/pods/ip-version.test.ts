@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { it } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { compiled } from "../clients/site.js";
-import { isolated, whyNoPods } from "./enter.js";
-import type { IpVersionRun } from "./ip-version-main.js";
+import { compiled } from "../clients/site.ts";
+import { isolated, whyNoPods } from "./enter.ts";
+import type { IpVersionRun } from "./ip-version-main.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 const dockerfile = readFileSync(join(root, "deploy", "Dockerfile"), "utf8");
@@ -57,7 +57,7 @@ it.concurrent.for([
       })),
       healthCheck: JSON.parse(/^ +CMD (\[.*\])$/m.exec(dockerfile)![1]!),
     };
-    const script = compiled(join(import.meta.dirname, "ip-version-main.js"));
+    const script = compiled(join(import.meta.dirname, "ip-version-main.ts"));
     const [command, ...args] = [
       ...isolated("/dev/null"),
       process.execPath,

@@ -1,10 +1,17 @@
 import { join } from "node:path";
-import { option, printReport, progress, ROOT, runTool, UsageError } from "@d-engine/harness";
-import { buildOf, commitOf } from "../versions/old-build.js";
-import { POD_ACTS, type PodAct } from "./acts.js";
-import { whyNoPods } from "./enter.js";
-import { runPods } from "./run-pods.js";
-import { FIRST_RELEASE } from "./templates.js";
+import {
+  option,
+  printReport,
+  progress,
+  ROOT,
+  runTool,
+  UsageError,
+} from "../../../harness/index.ts";
+import { buildOf, commitOf } from "../versions/old-build.ts";
+import { POD_ACTS, type PodAct } from "./acts.ts";
+import { whyNoPods } from "./enter.ts";
+import { runPods } from "./run-pods.ts";
+import { FIRST_RELEASE } from "./templates.ts";
 
 const noFirstRelease = `this clone does not have commit ${FIRST_RELEASE}; run git fetch --unshallow`;
 

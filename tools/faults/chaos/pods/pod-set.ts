@@ -2,12 +2,12 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { cliOf, type Exit, NodeProcess } from "@d-engine/harness";
-import type { Life } from "../chaos-cluster.js";
-import { type Host, OUTSIDE } from "../network/host.js";
-import type { NamespaceNetwork } from "../network/namespace-network.js";
-import type { NodeLocations } from "../network/network.js";
-import type { DnsServer } from "./dns-server.js";
+import { cliOf, type Exit, NodeProcess } from "../../../harness/index.ts";
+import type { Life } from "../chaos-cluster.ts";
+import { type Host, OUTSIDE } from "../network/host.ts";
+import type { NamespaceNetwork } from "../network/namespace-network.ts";
+import type { NodeLocations } from "../network/network.ts";
+import type { DnsServer } from "./dns-server.ts";
 
 /** The build and environment variables that pods run with. */
 export interface PodTemplate {

@@ -1,17 +1,17 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Prng } from "@d-engine/harness";
 import { connect } from "d-engine/client";
-import { JudgedLoad } from "../clients/judged-load.js";
-import { WriteLoad } from "../clients/write-load.js";
-import { compareMembers } from "../compare-members.js";
-import { OUTSIDE } from "../network/host.js";
-import { NamespaceNetwork } from "../network/namespace-network.js";
-import { IN_TURN, POD_ACTS, type PodAct } from "./acts.js";
-import { DnsServer } from "./dns-server.js";
-import { PODS, PodSet, type PodTemplate, SEARCH_DOMAINS } from "./pod-set.js";
-import { ServiceGaps } from "./service-gaps.js";
-import { firstManifest, oneConfiguration } from "./templates.js";
+import { Prng } from "../../../harness/index.ts";
+import { JudgedLoad } from "../clients/judged-load.ts";
+import { WriteLoad } from "../clients/write-load.ts";
+import { compareMembers } from "../compare-members.ts";
+import { OUTSIDE } from "../network/host.ts";
+import { NamespaceNetwork } from "../network/namespace-network.ts";
+import { IN_TURN, POD_ACTS, type PodAct } from "./acts.ts";
+import { DnsServer } from "./dns-server.ts";
+import { PODS, PodSet, type PodTemplate, SEARCH_DOMAINS } from "./pod-set.ts";
+import { ServiceGaps } from "./service-gaps.ts";
+import { firstManifest, oneConfiguration } from "./templates.ts";
 
 export interface InsideOptions {
   /** The pod operations ("acts") to perform, in order. */

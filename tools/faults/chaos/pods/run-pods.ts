@@ -1,10 +1,10 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Program, parseObject } from "@d-engine/harness";
-import { compiled } from "../clients/site.js";
-import { isolated } from "./enter.js";
-import type { InsideOptions, PodsReport } from "./run-inside.js";
+import { Program, parseObject } from "../../../harness/index.ts";
+import { compiled } from "../clients/site.ts";
+import { isolated } from "./enter.ts";
+import type { InsideOptions, PodsReport } from "./run-inside.ts";
 
 export interface PodsOptions extends Omit<InsideOptions, "resolvConf"> {
   readonly progress: (line: string) => void;
@@ -14,7 +14,7 @@ export interface PodsOptions extends Omit<InsideOptions, "resolvConf"> {
   readonly signal?: AbortSignal;
 }
 
-const script = fileURLToPath(new URL("./inside-main.js", import.meta.url));
+const script = fileURLToPath(new URL("./inside-main.ts", import.meta.url));
 
 /**
  * Performs the given operations on three pods under load. Rejects if `whyNoPods` returns a reason.

@@ -1,4 +1,4 @@
-import type { Acknowledged } from "../clients/write-load.js";
+import type { Acknowledged } from "../clients/write-load.ts";
 
 /** Measures the longest outage seen by any of several continuously writing clients. */
 export class ServiceGaps {

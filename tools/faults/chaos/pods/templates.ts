@@ -1,4 +1,4 @@
-import { PODS, type PodTemplate } from "./pod-set.js";
+import { PODS, type PodTemplate } from "./pod-set.ts";
 
 /**
  * One permanent configuration for all pods. `replaceAfterMs` is how long a member must be silent

@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hasMinio } from "@d-engine/harness";
 import { describe, it } from "vitest";
-import { seed } from "../../../checks/seed.js";
-import { LAYOUTS, replayCommand } from "../backups/plan.js";
-import { runRound } from "../backups/run-round.js";
+import { seed } from "../../../checks/seed.ts";
+import { hasMinio } from "../../../harness/index.ts";
+import { LAYOUTS, replayCommand } from "../backups/plan.ts";
+import { runRound } from "../backups/run-round.ts";
 
 // A short version of `npm run backup-faults`.
 describe("continuous backup under faults", () => {

@@ -8,7 +8,7 @@ import {
   isEngineError,
 } from "d-engine/client";
 import { describe, expect, it } from "vitest";
-import { TestCluster } from "./test-cluster.js";
+import { TestCluster } from "./test-cluster.ts";
 
 const strongLevels = ["linearizable", "lease"] as const satisfies readonly Consistency[];
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { JudgedLoad } from "../clients/judged-load.js";
-import type { Host } from "../network/host.js";
-import { TestCluster } from "./test-cluster.js";
+import type { JudgedLoad } from "../clients/judged-load.ts";
+import type { Host } from "../network/host.ts";
+import { TestCluster } from "./test-cluster.ts";
 
 const slowMs = 1_000;
 const quickMs = 300;

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { connectLazily } from "d-engine/client";
 import { describe, expect, it } from "vitest";
-import { TestCluster } from "./test-cluster.js";
+import { TestCluster } from "./test-cluster.ts";
 
 /** Stops one follower and starts it again with an empty directory. */
 async function replaceFollower(test: TestCluster, args: readonly string[]): Promise<number> {

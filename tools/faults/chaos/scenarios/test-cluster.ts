@@ -1,11 +1,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Prng, until } from "@d-engine/harness";
-import { ChaosCluster } from "../chaos-cluster.js";
-import { JudgedLoad } from "../clients/judged-load.js";
-import type { Host } from "../network/host.js";
-import { ProxyNetwork } from "../network/proxy-network.js";
+import { Prng, until } from "../../../harness/index.ts";
+import { ChaosCluster } from "../chaos-cluster.ts";
+import { JudgedLoad } from "../clients/judged-load.ts";
+import type { Host } from "../network/host.ts";
+import { ProxyNetwork } from "../network/proxy-network.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..", "..");
 

@@ -1,11 +1,11 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/harness";
-import type { ChaosCluster } from "../chaos-cluster.js";
-import { FAULTS, FaultDeck, type FaultName } from "../faults/fault-deck.js";
-import { handOver } from "../hand-over.js";
-import type { Host } from "../network/host.js";
-import type { Network } from "../network/network.js";
-import type { FaultLine } from "./soak-lines.js";
+import type { Prng } from "../../../harness/index.ts";
+import type { ChaosCluster } from "../chaos-cluster.ts";
+import { FAULTS, FaultDeck, type FaultName } from "../faults/fault-deck.ts";
+import { handOver } from "../hand-over.ts";
+import type { Host } from "../network/host.ts";
+import type { Network } from "../network/network.ts";
+import type { FaultLine } from "./soak-lines.ts";
 
 export interface FaultPlanOptions {
   readonly cluster: ChaosCluster;

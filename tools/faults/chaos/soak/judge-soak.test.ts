@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { MIB } from "../leaks/growth.js";
-import { judgeSoak } from "./judge-soak.js";
+import { MIB } from "../leaks/growth.ts";
+import { judgeSoak } from "./judge-soak.ts";
 
 /** Generates the record of an hour at 200 calls a second. `change` alters the samples of node 2. */
 function record(change = (_calls: number, _atS: number): object => ({}), minutes = 60) {

@@ -1,5 +1,5 @@
-import { type Growth, growthsOf, type Limits, leaksOf, MIB } from "../leaks/growth.js";
-import type { LoadLine, NodeLine, SoakLine } from "./soak-lines.js";
+import { type Growth, growthsOf, type Limits, leaksOf, MIB } from "../leaks/growth.ts";
+import type { LoadLine, NodeLine, SoakLine } from "./soak-lines.ts";
 
 export interface SoakVerdict {
   /** Broken guarantees, and quantities that have grown too much. */

@@ -2,11 +2,11 @@
  * The load generator. Measures the cluster's capacity, then offers a fraction of it at a fixed rate
  * until stdin closes, and prints its samples as JSON lines.
  */
-import { Prng } from "@d-engine/harness";
-import { Load } from "./load.js";
-import type { LoadOptions } from "./load-options.js";
-import { OpenLoop } from "./open-loop.js";
-import type { FoundLine, LoadLine } from "./soak-lines.js";
+import { Prng } from "../../../harness/index.ts";
+import { Load } from "./load.ts";
+import type { LoadOptions } from "./load-options.ts";
+import { OpenLoop } from "./open-loop.ts";
+import type { FoundLine, LoadLine } from "./soak-lines.ts";
 
 /** Enough callers that the log always has a batch to write. */
 const calibratingCallers = 256;

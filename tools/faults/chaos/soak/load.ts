@@ -1,5 +1,4 @@
 import { setTimeout as pause } from "node:timers/promises";
-import type { Prng } from "@d-engine/harness";
 import {
   type CallOptions,
   type ClientSession,
@@ -8,9 +7,10 @@ import {
   type EngineClient,
   isEngineError,
 } from "d-engine/client";
-import { loadPrefix } from "./load-options.js";
-import type { LoadLine } from "./soak-lines.js";
-import { WriteJournal } from "./write-journal.js";
+import type { Prng } from "../../../harness/index.ts";
+import { loadPrefix } from "./load-options.ts";
+import type { LoadLine } from "./soak-lines.ts";
+import { WriteJournal } from "./write-journal.ts";
 
 const keys = 5_000;
 const valueBytes = 128;

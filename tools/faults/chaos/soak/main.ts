@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { option, printReport, progress, ROOT, runTool } from "@d-engine/harness";
-import { describeGrowth } from "../leaks/growth.js";
-import { JUDGED_MINUTES_MIN, judgeSoak } from "./judge-soak.js";
-import { runSoak } from "./run-soak.js";
-import type { SoakLine } from "./soak-lines.js";
+import { option, printReport, progress, ROOT, runTool } from "../../../harness/index.ts";
+import { describeGrowth } from "../leaks/growth.ts";
+import { JUDGED_MINUTES_MIN, judgeSoak } from "./judge-soak.ts";
+import { runSoak } from "./run-soak.ts";
+import type { SoakLine } from "./soak-lines.ts";
 
 function recorded(file: string): readonly SoakLine[] {
   const lines = readFileSync(file, "utf8").split("\n");

@@ -3,8 +3,8 @@
  * The module URL sets the interval (`?everyMs=10000`).
  */
 import { isMainThread } from "node:worker_threads";
-import { readUsage } from "../leaks/read-usage.js";
-import type { NodeReading } from "./soak-lines.js";
+import { readUsage } from "../leaks/read-usage.ts";
+import type { NodeReading } from "./soak-lines.ts";
 
 const everyMs = Number(new URL(import.meta.url).searchParams.get("everyMs"));
 if (isMainThread) setInterval(report, everyMs).unref();

@@ -4,21 +4,21 @@ import { cpus } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { Prng, until } from "@d-engine/harness";
-import { ChaosCluster } from "../chaos-cluster.js";
-import { JudgedLoad } from "../clients/judged-load.js";
-import { Site } from "../clients/site.js";
-import { CoordinationRun } from "../coordination/coordination-run.js";
-import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.js";
-import { type Host, OUTSIDE } from "../network/host.js";
-import type { Network } from "../network/network.js";
-import { ProxyNetwork } from "../network/proxy-network.js";
-import { preload } from "../preload.js";
-import { diskBytes } from "./disk-bytes.js";
-import { injectFaults } from "./fault-plan.js";
-import { type LoadOptions, loadPrefix } from "./load-options.js";
-import { soakNodeArgs } from "./node-settings.js";
-import type { FoundLine, LoadLine, NodeReading, SoakLine } from "./soak-lines.js";
+import { Prng, until } from "../../../harness/index.ts";
+import { ChaosCluster } from "../chaos-cluster.ts";
+import { JudgedLoad } from "../clients/judged-load.ts";
+import { Site } from "../clients/site.ts";
+import { CoordinationRun } from "../coordination/coordination-run.ts";
+import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.ts";
+import { type Host, OUTSIDE } from "../network/host.ts";
+import type { Network } from "../network/network.ts";
+import { ProxyNetwork } from "../network/proxy-network.ts";
+import { preload } from "../preload.ts";
+import { diskBytes } from "./disk-bytes.ts";
+import { injectFaults } from "./fault-plan.ts";
+import { type LoadOptions, loadPrefix } from "./load-options.ts";
+import { soakNodeArgs } from "./node-settings.ts";
+import type { FoundLine, LoadLine, NodeReading, SoakLine } from "./soak-lines.ts";
 
 export interface SoakOptions {
   /** The root of a checkout in which the packages and this tool are built. */
@@ -50,7 +50,7 @@ const thinkMsMax = 600;
 const keyEpochsMax = 30;
 const siteStopTimeoutMs = 120_000;
 const settledMs = 3_000;
-const probe = new URL("./node-probe.js", import.meta.url);
+const probe = new URL("./node-probe.ts", import.meta.url);
 
 /** Runs a cluster under load for the requested time, and returns the record. */
 export async function runSoak(options: SoakOptions): Promise<readonly SoakLine[]> {
@@ -180,7 +180,7 @@ class SoakRun {
       perSecondMax,
       everyMs,
     };
-    const script = fileURLToPath(new URL("./load-main.js", import.meta.url));
+    const script = fileURLToPath(new URL("./load-main.ts", import.meta.url));
     return new Site({ network, host: 0, script, options, onLine: (line) => this.#add(line) });
   }
 

@@ -1,7 +1,7 @@
-import type { CoordinationCounts } from "../coordination/coordination-run.js";
-import type { FaultName } from "../faults/fault-deck.js";
-import type { Usage } from "../leaks/read-usage.js";
-import type { Host } from "../network/host.js";
+import type { CoordinationCounts } from "../coordination/coordination-run.ts";
+import type { FaultName } from "../faults/fault-deck.ts";
+import type { Usage } from "../leaks/read-usage.ts";
+import type { Host } from "../network/host.ts";
 
 /**
  * One JSON line of a soak record, which is in chronological order. Times are seconds since the run

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { WriteJournal } from "./write-journal.js";
+import { WriteJournal } from "./write-journal.ts";
 
 /** Creates a journal whose watch starts after revision 10. */
 function journal(keys = 2): WriteJournal {

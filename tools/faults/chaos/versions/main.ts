@@ -1,7 +1,14 @@
 import { join } from "node:path";
-import { option, printReport, progress, ROOT, runTool, UsageError } from "@d-engine/harness";
-import { buildOf, commitOf } from "./old-build.js";
-import { runVersions } from "./run-versions.js";
+import {
+  option,
+  printReport,
+  progress,
+  ROOT,
+  runTool,
+  UsageError,
+} from "../../../harness/index.ts";
+import { buildOf, commitOf } from "./old-build.ts";
+import { runVersions } from "./run-versions.ts";
 
 await runTool({
   name: "versions",

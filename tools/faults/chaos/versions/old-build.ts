@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { NodeBuild } from "../chaos-cluster.js";
-import { haveSameDependencies, shareInstalled } from "./share-installed.js";
+import type { NodeBuild } from "../chaos-cluster.ts";
+import { haveSameDependencies, shareInstalled } from "./share-installed.ts";
 
 const run = promisify(execFile);
 const lockFile = "package-lock.json";

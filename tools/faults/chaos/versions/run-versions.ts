@@ -2,23 +2,23 @@ import { readFileSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { Prng, retried, until } from "@d-engine/harness";
-import { DIRECTORY_FORMAT } from "@d-engine/storage/internal";
 import { connect, isEngineError } from "d-engine/client";
-import { ChaosCluster, type NodeBuild } from "../chaos-cluster.js";
-import { JudgedLoad } from "../clients/judged-load.js";
-import { compareMembers } from "../compare-members.js";
-import { handOver } from "../hand-over.js";
-import type { HistoryRecorder } from "../history-recorder.js";
-import { runBallast } from "../membership/ballast.js";
-import type { Host } from "../network/host.js";
-import { ProxyNetwork } from "../network/proxy-network.js";
+import { DIRECTORY_FORMAT } from "../../../../src/store/storage/directory/identity-file.ts";
+import { Prng, retried, until } from "../../../harness/index.ts";
+import { ChaosCluster, type NodeBuild } from "../chaos-cluster.ts";
+import { JudgedLoad } from "../clients/judged-load.ts";
+import { compareMembers } from "../compare-members.ts";
+import { handOver } from "../hand-over.ts";
+import type { HistoryRecorder } from "../history-recorder.ts";
+import { runBallast } from "../membership/ballast.ts";
+import type { Host } from "../network/host.ts";
+import { ProxyNetwork } from "../network/proxy-network.ts";
 import {
   type CoverageCounts,
   isCovered,
   protocolMismatches,
   VersionCoverage,
-} from "./version-coverage.js";
+} from "./version-coverage.ts";
 
 export interface VersionsOptions {
   readonly older: NodeBuild;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { haveSameDependencies } from "./share-installed.js";
+import { haveSameDependencies } from "./share-installed.ts";
 
 const lock = (packages: object): string => JSON.stringify({ packages });
 const present = {

@@ -1,6 +1,6 @@
-import type { HistoryOperation } from "@d-engine/simulator";
-import type { ChaosCluster } from "../chaos-cluster.js";
-import type { Host } from "../network/host.js";
+import type { HistoryOperation } from "../../../../src/simulator/checkers/history.ts";
+import type { ChaosCluster } from "../chaos-cluster.ts";
+import type { Host } from "../network/host.ts";
 
 /** How often each combination of client and member version was exercised. */
 export interface CoverageCounts {

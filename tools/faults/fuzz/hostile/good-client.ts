@@ -1,4 +1,4 @@
-import { connect, type EngineClient } from "@d-engine/client";
+import { connect, type EngineClient } from "../../../../src/client/index.ts";
 
 /**
  * A well-behaved client that writes and reads back until stopped, while other clients misbehave.

@@ -3,10 +3,9 @@ import { type ClientHttp2Stream, connect as connectHttp2, constants } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { connect } from "@d-engine/client";
-import { freePort, Prng } from "@d-engine/harness";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../../../../packages/d-engine/src/embedded-engine.js";
+import { connect } from "../../../../src/client/index.ts";
+import { EmbeddedEngine } from "../../../../src/host/embedded-engine.ts";
 import {
   callHeaders,
   FRAME,
@@ -14,9 +13,10 @@ import {
   grpcFrame,
   PREFACE,
   RawSocket,
-} from "../../../../packages/server/test/raw-socket.js";
-import { bytesInUse, openSockets } from "./footprint.js";
-import { GoodClient } from "./good-client.js";
+} from "../../../../test/server/raw-socket.ts";
+import { freePort, Prng } from "../../../harness/index.ts";
+import { bytesInUse, openSockets } from "./footprint.ts";
+import { GoodClient } from "./good-client.ts";
 
 const WRITE = "/d_engine.client.RaftClientService/HandleClientWrite";
 const READ = "/d_engine.client.RaftClientService/HandleClientRead";

@@ -4,26 +4,27 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { encodeAppendEntriesRequest } from "@d-engine/codec";
-import { type AppendEntries, type LogIndex, nodeId, type Term } from "@d-engine/core";
-import { freePort, Prng } from "@d-engine/harness";
-import { cluster, kvService, peer } from "@d-engine/proto";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { EmbeddedEngine } from "../../../../packages/d-engine/src/embedded-engine.js";
-import { identityHeaders } from "../../../../packages/node/src/members/handshake.js";
+import { type LogIndex, nodeId, type Term } from "../../../../src/base/ids.ts";
+import { EmbeddedEngine } from "../../../../src/host/embedded-engine.ts";
+import { identityHeaders } from "../../../../src/member/node/members/handshake.ts";
 import {
   encodePreVote,
   encodeReadIndex,
   encodeRequestVote,
   encodeTimeoutNow,
-} from "../../../../packages/server/src/peers/peer-codec.js";
-import { PeerSecret } from "../../../../packages/server/src/security/peer-secret.js";
-import { PEER_PATHS } from "../../../../packages/server/src/wire/peer-methods.js";
-import { grpcFrame } from "../../../../packages/server/test/raw-socket.js";
-import { EVERY_RPC, pathOf } from "../every-rpc.js";
-import { mutated } from "../mutate.js";
-import { randomMessage } from "../random-message.js";
-import { GoodClient } from "./good-client.js";
+} from "../../../../src/member/server/peers/peer-codec.ts";
+import { PeerSecret } from "../../../../src/member/server/security/peer-secret.ts";
+import { PEER_PATHS } from "../../../../src/member/server/wire/peer-methods.ts";
+import type { AppendEntries } from "../../../../src/raft/message.ts";
+import { encodeAppendEntriesRequest } from "../../../../src/wire/codec/append-entries-request.ts";
+import { cluster, kvService, peer } from "../../../../src/wire/proto/index.ts";
+import { grpcFrame } from "../../../../test/server/raw-socket.ts";
+import { freePort, Prng } from "../../../harness/index.ts";
+import { EVERY_RPC, pathOf } from "../every-rpc.ts";
+import { mutated } from "../mutate.ts";
+import { randomMessage } from "../random-message.ts";
+import { GoodClient } from "./good-client.ts";
 
 const clusterSecret = "what all members know";
 /** All nodes and callers share one event loop, which a busy machine stalls for a second or more. */

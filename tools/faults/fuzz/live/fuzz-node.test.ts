@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { fuzzNode } from "./fuzz-node.js";
+import { fuzzNode } from "./fuzz-node.ts";
 
 const inputs = 600;
 

@@ -1,7 +1,7 @@
 import { connect } from "node:net";
-import { Prng } from "@d-engine/harness";
-import { FuzzedNode } from "./fuzzed-node.js";
-import { type Input, randomInput } from "./traffic.js";
+import { Prng } from "../../../harness/index.ts";
+import { FuzzedNode } from "./fuzzed-node.ts";
+import { type Input, randomInput } from "./traffic.ts";
 
 export interface LiveRun {
   readonly seed: number;

@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { freeAddresses, NodeProcess } from "@d-engine/harness";
+import { freeAddresses, NodeProcess } from "../../../harness/index.ts";
 
 /** V8 aborts the node above `heapMiB`. The resident limit also covers buffers. */
 const heapMiB = 192;

@@ -1,5 +1,5 @@
-import { option, printReport, runTool } from "@d-engine/harness";
-import { fuzzNode } from "./fuzz-node.js";
+import { option, printReport, runTool } from "../../../harness/index.ts";
+import { fuzzNode } from "./fuzz-node.ts";
 
 await runTool({
   name: "fuzz:node",

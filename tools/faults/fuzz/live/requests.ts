@@ -1,13 +1,13 @@
 import { deflateSync, gzipSync } from "node:zlib";
 import { type DescMethod, type DescService, toBinary, toJsonString } from "@bufbuild/protobuf";
-import { ROUTES } from "@d-engine/etcd";
-import type { Prng } from "@d-engine/harness";
-import * as etcd from "@d-engine/proto/etcd";
-import { EVERY_RPC, pathOf } from "../every-rpc.js";
-import { grpcMessage } from "../frames.js";
-import { mutated } from "../mutate.js";
-import { randomMessage } from "../random-message.js";
-import type { FuzzedNode } from "./fuzzed-node.js";
+import { ROUTES } from "../../../../src/etcd/index.ts";
+import * as etcd from "../../../../src/wire/proto/etcd.ts";
+import type { Prng } from "../../../harness/index.ts";
+import { EVERY_RPC, pathOf } from "../every-rpc.ts";
+import { grpcMessage } from "../frames.ts";
+import { mutated } from "../mutate.ts";
+import { randomMessage } from "../random-message.ts";
+import type { FuzzedNode } from "./fuzzed-node.ts";
 
 export type Header = readonly [name: string, value: string];
 

@@ -1,7 +1,8 @@
-import type { Prng } from "@d-engine/harness";
-import { FRAME, HeaderEncoder } from "@d-engine/rpc/http2";
-import { END_HEADERS, END_STREAM, frame, PREFACE } from "../frames.js";
-import type { FuzzedNode } from "./fuzzed-node.js";
+import { FRAME } from "../../../../src/wire/rpc/http2/frame-types.ts";
+import { HeaderEncoder } from "../../../../src/wire/rpc/http2/header-encoder.ts";
+import type { Prng } from "../../../harness/index.ts";
+import { END_HEADERS, END_STREAM, frame, PREFACE } from "../frames.ts";
+import type { FuzzedNode } from "./fuzzed-node.ts";
 import {
   consoleRequest,
   corrupted,
@@ -11,7 +12,7 @@ import {
   type Layer,
   type Request,
   withOddHeaders,
-} from "./requests.js";
+} from "./requests.ts";
 
 /** The bytes of one connection. */
 export interface Input {

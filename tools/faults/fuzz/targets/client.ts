@@ -1,9 +1,12 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { gzipSync } from "node:zlib";
-import { FRAME, HeaderEncoder, Http2Calls, outgoingConnectionErrors } from "@d-engine/rpc/http2";
-import { END_HEADERS, END_STREAM, frame, grpcMessage } from "../frames.js";
-import type { FuzzTarget } from "../target.js";
+import { Http2Calls } from "../../../../src/wire/rpc/client/http2-calls.ts";
+import { outgoingConnectionErrors } from "../../../../src/wire/rpc/http2/connection-errors.ts";
+import { FRAME } from "../../../../src/wire/rpc/http2/frame-types.ts";
+import { HeaderEncoder } from "../../../../src/wire/rpc/http2/header-encoder.ts";
+import { END_HEADERS, END_STREAM, frame, grpcMessage } from "../frames.ts";
+import type { FuzzTarget } from "../target.ts";
 
 class CallFailed extends Error {}
 

@@ -1,30 +1,32 @@
+import { EngineError } from "../../../../src/base/errors.ts";
 import {
-  CodecError,
   decodeAppendEntriesRequest,
-  decodeAppendEntriesResponse,
-  decodeCommandResult,
-  decodeConfigurationRecord,
-  decodeEntry,
-  decodeKvCommand,
-  decodeKvQuery,
-  decodeKvQueryResult,
-  decodeSessionRequest,
-  decodeSessionResponse,
-  decodeWatchAnswers,
-  decodeWriteCommand,
   encodeAppendEntriesRequest,
+} from "../../../../src/wire/codec/append-entries-request.ts";
+import {
+  decodeAppendEntriesResponse,
   encodeAppendEntriesResponse,
-  encodeCommandResult,
+} from "../../../../src/wire/codec/append-entries-response.ts";
+import { CodecError, UnknownChangeError } from "../../../../src/wire/codec/codec-error.ts";
+import {
+  decodeConfigurationRecord,
   encodeConfigurationRecord,
-  encodeEntry,
-  encodeKvCommand,
-  encodeKvQuery,
-  encodeKvQueryResult,
-  Slab,
-  UnknownChangeError,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
-import type { Prng } from "@d-engine/harness";
+} from "../../../../src/wire/codec/configuration-record.ts";
+import { decodeEntry } from "../../../../src/wire/codec/entry-decoder.ts";
+import { encodeEntry } from "../../../../src/wire/codec/entry-encoder.ts";
+import { decodeKvCommand } from "../../../../src/wire/codec/kv-command-decoder.ts";
+import { encodeKvCommand } from "../../../../src/wire/codec/kv-command-encoder.ts";
+import { decodeKvQuery } from "../../../../src/wire/codec/kv-query-decoder.ts";
+import { encodeKvQuery } from "../../../../src/wire/codec/kv-query-encoder.ts";
+import { decodeKvQueryResult } from "../../../../src/wire/codec/kv-query-result-decoder.ts";
+import { encodeKvQueryResult } from "../../../../src/wire/codec/kv-query-result-encoder.ts";
+import { decodeCommandResult } from "../../../../src/wire/codec/kv-result-decoder.ts";
+import { encodeCommandResult } from "../../../../src/wire/codec/kv-result-encoder.ts";
+import { decodeSessionRequest } from "../../../../src/wire/codec/session-request-decoder.ts";
+import { decodeSessionResponse } from "../../../../src/wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../../src/wire/codec/slab.ts";
+import { decodeWatchAnswers } from "../../../../src/wire/codec/watch-events-decoder.ts";
+import { decodeWriteCommand } from "../../../../src/wire/codec/write-command-decoder.ts";
 import {
   client,
   common,
@@ -34,9 +36,10 @@ import {
   replication,
   session,
   toBinary,
-} from "@d-engine/proto";
-import { randomMessage } from "../random-message.js";
-import { checkRoundTrip, type FuzzTarget } from "../target.js";
+} from "../../../../src/wire/proto/index.ts";
+import type { Prng } from "../../../harness/index.ts";
+import { randomMessage } from "../random-message.ts";
+import { checkRoundTrip, type FuzzTarget } from "../target.ts";
 
 interface CodecRow<T> {
   readonly name: string;

@@ -1,12 +1,10 @@
-import { isEngineError } from "@d-engine/core";
-import {
-  CONFIG_DEFAULTS,
-  readEnvironment,
-  readFlags,
-  readToml,
-  resolveConfig,
-} from "d-engine/internal";
-import type { FuzzTarget } from "../target.js";
+import { isEngineError } from "../../../../src/base/errors.ts";
+import { readEnvironment } from "../../../../src/host/config/environment.ts";
+import { readFlags } from "../../../../src/host/config/named-values.ts";
+import { resolveConfig } from "../../../../src/host/config/resolve-config.ts";
+import { CONFIG_DEFAULTS } from "../../../../src/host/config/schema.ts";
+import { readToml } from "../../../../src/host/config/toml-file.ts";
+import type { FuzzTarget } from "../target.ts";
 
 const FILE = `# a node
 [cluster]

@@ -1,15 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Prng } from "@d-engine/harness";
-import {
-  ConnectionFault,
-  FrameReader,
-  HeaderEncoder,
-  type HeaderField,
-  HeaderList,
-  HpackDecoder,
-  MessageReader,
-} from "@d-engine/rpc/http2";
-import { checkRoundTrip, type FuzzTarget, RoundTripError } from "../target.js";
+import { ConnectionFault } from "../../../../src/wire/rpc/http2/connection-fault.ts";
+import { FrameReader } from "../../../../src/wire/rpc/http2/frame-reader.ts";
+import { HeaderEncoder } from "../../../../src/wire/rpc/http2/header-encoder.ts";
+import { HeaderList } from "../../../../src/wire/rpc/http2/header-list.ts";
+import { HpackDecoder } from "../../../../src/wire/rpc/http2/hpack-decoder.ts";
+import { MessageReader } from "../../../../src/wire/rpc/http2/message-reader.ts";
+import type { HeaderField } from "../../../../src/wire/rpc/http2/static-table.ts";
+import type { Prng } from "../../../harness/index.ts";
+import { checkRoundTrip, type FuzzTarget, RoundTripError } from "../target.ts";
 
 const isFault = (error: unknown): boolean => error instanceof ConnectionFault;
 const samplesWanted = 20;

@@ -1,8 +1,10 @@
-import { EngineError, isEngineError } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { Callers, identityHeaders, PeerSecret, readIdentity } from "@d-engine/server/internal";
 import { Metadata } from "@grpc/grpc-js";
-import type { FuzzTarget } from "../target.js";
+import { EngineError, isEngineError } from "../../../../src/base/errors.ts";
+import { identityHeaders, readIdentity } from "../../../../src/member/node/members/handshake.ts";
+import { Callers } from "../../../../src/member/server/auth/callers.ts";
+import { PeerSecret } from "../../../../src/member/server/security/peer-secret.ts";
+import { KvStateMachine } from "../../../../src/store/kv/kv-state-machine.ts";
+import type { FuzzTarget } from "../target.ts";
 
 const identity = {
   clusterId: "ab".repeat(16),

@@ -1,10 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
-import { appendStamp, encodeKvWrite, encodePut, Slab } from "@d-engine/codec";
-import { isEngineError } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { client, type DescMessage, toBinary } from "@d-engine/proto";
-import { randomMessage } from "../random-message.js";
-import { type FuzzTarget, RoundTripError } from "../target.js";
+import { isEngineError } from "../../../../src/base/errors.ts";
+import { KvStateMachine } from "../../../../src/store/kv/kv-state-machine.ts";
+import { encodePut } from "../../../../src/wire/codec/put-command.ts";
+import { Slab } from "../../../../src/wire/codec/slab.ts";
+import { appendStamp, encodeKvWrite } from "../../../../src/wire/codec/write-marks.ts";
+import { client, type DescMessage, toBinary } from "../../../../src/wire/proto/index.ts";
+import { randomMessage } from "../random-message.ts";
+import { type FuzzTarget, RoundTripError } from "../target.ts";
 
 /** Two replicas of a store that apply the same commands. */
 class Replicas {

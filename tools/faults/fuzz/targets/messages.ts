@@ -1,9 +1,15 @@
-import { isEngineError } from "@d-engine/core";
-import * as proto from "@d-engine/proto";
-import { create, type DescMessage, fromBinary, kvService, toBinary } from "@d-engine/proto";
-import { decodeRequest } from "@d-engine/server/internal";
-import { randomMessage } from "../random-message.js";
-import { checkRoundTrip, type FuzzTarget } from "../target.js";
+import { isEngineError } from "../../../../src/base/errors.ts";
+import { decodeRequest } from "../../../../src/member/node/streams/decode-request.ts";
+import * as proto from "../../../../src/wire/proto/index.ts";
+import {
+  create,
+  type DescMessage,
+  fromBinary,
+  kvService,
+  toBinary,
+} from "../../../../src/wire/proto/index.ts";
+import { randomMessage } from "../random-message.ts";
+import { checkRoundTrip, type FuzzTarget } from "../target.ts";
 
 const SCHEMAS: readonly DescMessage[] = Object.values(proto)
   .flatMap((file) => (typeof file === "object" ? Object.values(file as object) : []))

@@ -1,17 +1,15 @@
 import { crc32 } from "node:zlib";
-import { EngineError, InvariantViolation, isEngineError } from "@d-engine/core";
-import type { PageSource } from "@d-engine/core/internal";
-import { prefixRange } from "@d-engine/kv";
-import {
-  Forest,
-  KvStore,
-  Page,
-  PageCheck,
-  Pager,
-  POINTER_BYTES,
-  recordValue,
-} from "@d-engine/kv/internal";
-import type { FuzzTarget } from "../target.js";
+import { EngineError, isEngineError } from "../../../../src/base/errors.ts";
+import { InvariantViolation } from "../../../../src/base/invariant.ts";
+import type { PageSource } from "../../../../src/raft/ports/page-store.ts";
+import { KvStore } from "../../../../src/store/kv/kv-store.ts";
+import { Forest } from "../../../../src/store/kv/pages/forest.ts";
+import { Page, POINTER_BYTES } from "../../../../src/store/kv/pages/page.ts";
+import { PageCheck } from "../../../../src/store/kv/pages/page-check.ts";
+import { Pager } from "../../../../src/store/kv/pages/pager.ts";
+import { prefixRange } from "../../../../src/store/kv/prefix-range.ts";
+import { recordValue } from "../../../../src/store/kv/records/record.ts";
+import type { FuzzTarget } from "../target.ts";
 
 const sizes = { pageBytes: 128, inlineBytesMax: 16, cacheBytes: 4_096 };
 

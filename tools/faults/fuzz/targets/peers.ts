@@ -1,7 +1,6 @@
-import { isEngineError, type NodeId } from "@d-engine/core";
-import { type DescMessage, election, peer, storage, toBinary } from "@d-engine/proto";
+import { isEngineError } from "../../../../src/base/errors.ts";
+import type { NodeId } from "../../../../src/base/ids.ts";
 import {
-  decodeChunk,
   decodePreVote,
   decodePreVoteResponse,
   decodeReadIndex,
@@ -9,7 +8,6 @@ import {
   decodeRequestVote,
   decodeRequestVoteResponse,
   decodeTimeoutNow,
-  encodeChunk,
   encodePreVote,
   encodePreVoteResponse,
   encodeReadIndex,
@@ -17,10 +15,18 @@ import {
   encodeRequestVote,
   encodeRequestVoteResponse,
   encodeTimeoutNow,
-} from "@d-engine/server/internal";
-import { randomMessage } from "../random-message.js";
-import { checkRoundTrip, type FuzzTarget } from "../target.js";
-import { isCodecRefusal } from "./codec.js";
+} from "../../../../src/member/server/peers/peer-codec.ts";
+import { decodeChunk, encodeChunk } from "../../../../src/member/server/peers/snapshot-codec.ts";
+import {
+  type DescMessage,
+  election,
+  peer,
+  storage,
+  toBinary,
+} from "../../../../src/wire/proto/index.ts";
+import { randomMessage } from "../random-message.ts";
+import { checkRoundTrip, type FuzzTarget } from "../target.ts";
+import { isCodecRefusal } from "./codec.ts";
 
 /**
  * Whether peer services map the error to INVALID_ARGUMENT: malformed bytes or out-of-range numbers.

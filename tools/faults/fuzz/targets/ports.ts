@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { EmbeddedEngine } from "d-engine";
-import type { FuzzTarget } from "../target.js";
+import { EmbeddedEngine } from "../../../../src/index.ts";
+import type { FuzzTarget } from "../target.ts";
 
 /** A node shared by the targets for its two ports. */
 class Node {

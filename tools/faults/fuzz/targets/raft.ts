@@ -1,38 +1,40 @@
+import type { NodeId } from "../../../../src/base/ids.ts";
+import { InvariantViolation } from "../../../../src/base/invariant.ts";
 import {
-  decodeAppendEntriesRequest,
-  decodeAppendEntriesResponse,
-  encodeAppendEntriesRequest,
-  encodeAppendEntriesResponse,
-} from "@d-engine/codec";
-import {
-  InvariantViolation,
-  type Message,
-  type NodeId,
-  RaftNode,
-  resolveRaftOptions,
-} from "@d-engine/core";
-import {
-  decodeChunk,
   decodePreVote,
   decodePreVoteResponse,
   decodeReadIndex,
   decodeReadIndexResponse,
   decodeRequestVote,
   decodeRequestVoteResponse,
-  decodeSnapshotResponse,
   decodeTimeoutNow,
-  encodeChunk,
   encodePreVote,
   encodePreVoteResponse,
   encodeReadIndex,
   encodeReadIndexResponse,
   encodeRequestVote,
   encodeRequestVoteResponse,
-  encodeSnapshotResponse,
   encodeTimeoutNow,
-} from "@d-engine/server/internal";
-import type { FuzzTarget } from "../target.js";
-import { isPeerRefusal } from "./peers.js";
+} from "../../../../src/member/server/peers/peer-codec.ts";
+import {
+  decodeChunk,
+  decodeSnapshotResponse,
+  encodeChunk,
+  encodeSnapshotResponse,
+} from "../../../../src/member/server/peers/snapshot-codec.ts";
+import type { Message } from "../../../../src/raft/message.ts";
+import { resolveRaftOptions } from "../../../../src/raft/options.ts";
+import { RaftNode } from "../../../../src/raft/raft-node.ts";
+import {
+  decodeAppendEntriesRequest,
+  encodeAppendEntriesRequest,
+} from "../../../../src/wire/codec/append-entries-request.ts";
+import {
+  decodeAppendEntriesResponse,
+  encodeAppendEntriesResponse,
+} from "../../../../src/wire/codec/append-entries-response.ts";
+import type { FuzzTarget } from "../target.ts";
+import { isPeerRefusal } from "./peers.ts";
 
 const two = 2 as NodeId;
 

@@ -1,19 +1,20 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import {
-  encodeConfigurationRecord,
-  encodePut,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-  Slab,
-  SnapshotDecoder,
-} from "@d-engine/codec";
-import { isEngineError, SNAPSHOT_NAMESPACE } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { inspectSnapshot, restoreBackup, verifyBackup } from "@d-engine/server";
-import type { FuzzTarget } from "../target.js";
-import { isCodecRefusal } from "./codec.js";
+import { isEngineError } from "../../../../src/base/errors.ts";
+import { verifyBackup } from "../../../../src/member/backup/format/backup-file.ts";
+import { inspectSnapshot } from "../../../../src/member/backup/format/inspect-snapshot.ts";
+import { restoreBackup } from "../../../../src/member/backup/restore/restore-backup.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../../src/raft/ports/state-machine.ts";
+import { KvStateMachine } from "../../../../src/store/kv/kv-state-machine.ts";
+import { encodeConfigurationRecord } from "../../../../src/wire/codec/configuration-record.ts";
+import { encodePut } from "../../../../src/wire/codec/put-command.ts";
+import { Slab } from "../../../../src/wire/codec/slab.ts";
+import { SnapshotDecoder } from "../../../../src/wire/codec/snapshot-decoder.ts";
+import { encodeSnapshotMeta } from "../../../../src/wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../../src/wire/codec/snapshot-records.ts";
+import type { FuzzTarget } from "../target.ts";
+import { isCodecRefusal } from "./codec.ts";
 
 function isDamage(error: unknown): boolean {
   return isEngineError(error, "DATA_CORRUPTION") || isEngineError(error, "VERSION_MISMATCH");

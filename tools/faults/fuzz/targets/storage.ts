@@ -1,8 +1,10 @@
-import { type Entry, isEngineError, type LogIndex, type Term } from "@d-engine/core";
-import { nodeFileStorage } from "@d-engine/storage";
-import { readDataRecords } from "@d-engine/storage/internal";
-import { MemoryFiles } from "../memory-files.js";
-import { type FuzzTarget, RoundTripError } from "../target.js";
+import { isEngineError } from "../../../../src/base/errors.ts";
+import type { LogIndex, Term } from "../../../../src/base/ids.ts";
+import type { Entry } from "../../../../src/raft/entry.ts";
+import { readDataRecords } from "../../../../src/store/storage/log/data-records.ts";
+import { nodeFileStorage } from "../../../../src/store/storage/node/open-file-storage.ts";
+import { MemoryFiles } from "../memory-files.ts";
+import { type FuzzTarget, RoundTripError } from "../target.ts";
 
 const directory = "/data";
 const tuning = { segmentBytes: 4096, batchBytesMax: 1024, spareSegmentsMax: 0, sealAfterMs: 1 };

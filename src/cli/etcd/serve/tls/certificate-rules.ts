@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { lookup, lookupService } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { DetailedPeerCertificate } from "node:tls";
-import type { RevocationList } from "./revocation-list.js";
+import type { RevocationList } from "./revocation-list.ts";
 
 /** A listener's requirements for a certificate, beyond a valid chain to its CA. */
 export interface CertificateRules {

@@ -4,19 +4,17 @@ import {
   type DetailedPeerCertificate,
   type PeerCertificate,
 } from "node:tls";
-import { EngineError, isEngineError, type Logger } from "@d-engine/core";
-import { UserFileError } from "@d-engine/platform/internal";
-import {
-  type ListenerTls,
-  NodeSecurity,
-  refuseGarbledPath,
-  type TlsUse,
-} from "@d-engine/server/internal";
-import type { EtcdFlags } from "../etcd-flags.js";
-import { callerRefusal, identityRefusal } from "./certificate-rules.js";
-import type { ProtocolLimits } from "./protocol-limits.js";
-import { selfSignedFiles } from "./self-signed.js";
-import { type KeyPairFiles, keyPair, SIDE_FLAGS, type SideTls } from "./tls-sides.js";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import { NodeSecurity, type TlsUse } from "../../../../member/server/security/node-security.ts";
+import type { ListenerTls } from "../../../../member/server/wire/tls-types.ts";
+import { refuseGarbledPath } from "../../../../platform/user-files/typed-path.ts";
+import { UserFileError } from "../../../../platform/user-files/user-file.ts";
+import type { EtcdFlags } from "../etcd-flags.ts";
+import { callerRefusal, identityRefusal } from "./certificate-rules.ts";
+import type { ProtocolLimits } from "./protocol-limits.ts";
+import { selfSignedFiles } from "./self-signed.ts";
+import { type KeyPairFiles, keyPair, SIDE_FLAGS, type SideTls } from "./tls-sides.ts";
 
 export interface TlsSetup {
   readonly flags: EtcdFlags;

@@ -1,6 +1,6 @@
 import { getCiphers, type SecureContextOptions } from "node:tls";
-import type { TlsVersion } from "@d-engine/client";
-import type { EtcdFlags } from "../etcd-flags.js";
+import type { TlsVersion } from "../../../../wire/rpc/client/client-tls.ts";
+import type { EtcdFlags } from "../etcd-flags.ts";
 
 /** The TLS versions and cipher suites that all connections are limited to. */
 export interface ProtocolLimits {

@@ -1,5 +1,7 @@
-import { type FileFormat, filesSync, pemText, readUserFileSync } from "@d-engine/platform/internal";
-import { type DerElement, decodeDer, TAG } from "../../../certificates/der.js";
+import { filesSync } from "../../../../platform/threads/files-sync.ts";
+import { pemText } from "../../../../platform/user-files/pem-formats.ts";
+import { type FileFormat, readUserFileSync } from "../../../../platform/user-files/user-file.ts";
+import { type DerElement, decodeDer, TAG } from "../../../certificates/der.ts";
 
 /**
  * A file with a certificate revocation list, in DER or PEM. As in etcd, only the serial numbers

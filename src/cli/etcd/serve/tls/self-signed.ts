@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { filesSync } from "@d-engine/platform/internal";
-import { issueCertificate } from "../../../certificates/issue-certificate.js";
+import { filesSync } from "../../../../platform/threads/files-sync.ts";
+import { issueCertificate } from "../../../certificates/issue-certificate.ts";
 
 const dayMs = 24 * 3_600_000;
 

@@ -1,8 +1,8 @@
-import type { EtcdFlags } from "../etcd-flags.js";
-import type { HonoredFlag } from "../flag-table.js";
-import type { EtcdUrl } from "../urls.js";
-import type { CertificateRules } from "./certificate-rules.js";
-import { RevocationList } from "./revocation-list.js";
+import type { EtcdFlags } from "../etcd-flags.ts";
+import type { HonoredFlag } from "../flag-table.ts";
+import type { EtcdUrl } from "../urls.ts";
+import type { CertificateRules } from "./certificate-rules.ts";
+import { RevocationList } from "./revocation-list.ts";
 
 /** The names of the TLS flags for clients and for peers. */
 export const SIDE_FLAGS = {

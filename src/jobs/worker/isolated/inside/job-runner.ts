@@ -1,7 +1,7 @@
 /* The entry point of a thread or child process that runs a handler file. */
 import { isMainThread } from "node:worker_threads";
-import { RunnerService } from "./runner-service.js";
-import { processLink, threadLink } from "./worker-link.js";
+import { RunnerService } from "./runner-service.ts";
+import { processLink, threadLink } from "./worker-link.ts";
 
 // The all-in-one package compiles all other modules itself, and `import()` does not work in those.
 const service = new RunnerService(

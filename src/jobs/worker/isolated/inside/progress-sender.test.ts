@@ -1,6 +1,6 @@
-import { systemClock } from "@d-engine/client/internal";
 import { describe, expect, it } from "vitest";
-import { ProgressSender } from "./progress-sender.js";
+import { systemClock } from "../../../../client/api/system-clock.ts";
+import { ProgressSender } from "./progress-sender.ts";
 
 /** No timer fires, as in a busy loop. */
 function busySender() {

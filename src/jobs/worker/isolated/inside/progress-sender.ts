@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@d-engine/core";
+import type { Clock, Timer } from "../../../../base/ports/clock.ts";
 
 /** After a burst, one report is sent in this time. */
 const intervalMs = 50;

@@ -1,10 +1,11 @@
-import { LazySignal } from "@d-engine/coordination/internal";
-import { type Clock, EngineError } from "@d-engine/core";
-import type { JobAttempt, JobHandler } from "../../../api/handler-types.js";
-import type { JobContexts } from "../../../api/trace-context.js";
-import type { EarlyPause } from "../../../store/job-record.js";
-import type { Pause } from "../../../store/outcome.js";
-import { resultJson } from "../../result-json.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { LazySignal } from "../../../../coordination/internal/lazy-signal.ts";
+import type { JobAttempt, JobHandler } from "../../../api/handler-types.ts";
+import type { JobContexts } from "../../../api/trace-context.ts";
+import type { EarlyPause } from "../../../store/job-record.ts";
+import type { Pause } from "../../../store/outcome.ts";
+import { resultJson } from "../../result-json.ts";
 import type {
   Activity,
   AttemptPort,
@@ -14,11 +15,11 @@ import type {
   StepSettings,
   StepStore,
   Write,
-} from "../../steps/attempt-port.js";
-import { pausedError } from "../../steps/call.js";
-import { runHandler } from "../../steps/run-handler.js";
-import { packError } from "../packed-errors.js";
-import type { Peer } from "../peer.js";
+} from "../../steps/attempt-port.ts";
+import { pausedError } from "../../steps/call.ts";
+import { runHandler } from "../../steps/run-handler.ts";
+import { packError } from "../packed-errors.ts";
+import type { Peer } from "../peer.ts";
 import {
   type AttemptStart,
   COMPLETION_WRITE,
@@ -26,9 +27,9 @@ import {
   type PlainStepCall,
   type TxChange,
   type WorkerCalls,
-} from "../protocol.js";
-import { ProgressSender } from "./progress-sender.js";
-import { RemoteTransaction } from "./remote-transaction.js";
+} from "../protocol.ts";
+import { ProgressSender } from "./progress-sender.ts";
+import { RemoteTransaction } from "./remote-transaction.ts";
 
 /** The state that all attempts in a runner share. */
 export interface RunnerPorts {

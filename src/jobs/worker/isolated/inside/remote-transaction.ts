@@ -1,15 +1,17 @@
-import type { Bytes, KeySelection } from "@d-engine/client";
-import { isLease, leaseIdOf, toBytes } from "@d-engine/client/internal";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Bytes } from "../../../../client/api/client-types.ts";
+import type { KeySelection } from "../../../../client/api/key-selection.ts";
+import { isLease, leaseIdOf } from "../../../../client/api/kv/lease.ts";
+import { toBytes } from "../../../../client/api/to-bytes.ts";
 import type {
   Transaction,
   TransactionPutOptions,
   TransactionRange,
   TransactionRangeOptions,
-} from "@d-engine/coordination";
-import { EngineError } from "@d-engine/core";
-import { describeError } from "../../../api/job-errors.js";
-import type { Write } from "../../steps/attempt-port.js";
-import type { TxChange, TxRead } from "../protocol.js";
+} from "../../../../coordination/transact/transaction.ts";
+import { describeError } from "../../../api/job-errors.ts";
+import type { Write } from "../../steps/attempt-port.ts";
+import type { TxChange, TxRead } from "../protocol.ts";
 
 type Read = (changes: TxChange[], method: TxRead, args: unknown[]) => Promise<unknown>;
 

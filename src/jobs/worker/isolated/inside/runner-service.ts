@@ -1,10 +1,11 @@
-import { systemClock } from "@d-engine/client/internal";
-import { type Clock, realTime } from "@d-engine/core";
-import type { JobHandler } from "../../../api/handler-types.js";
-import { jobContexts } from "../../../api/trace-context.js";
-import type { Notices, StepSettings } from "../../steps/attempt-port.js";
-import { type PackedError, packError, unpackError } from "../packed-errors.js";
-import { Peer } from "../peer.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import { systemClock } from "../../../../client/api/system-clock.ts";
+import type { JobHandler } from "../../../api/handler-types.ts";
+import { jobContexts } from "../../../api/trace-context.ts";
+import type { Notices, StepSettings } from "../../steps/attempt-port.ts";
+import { type PackedError, packError, unpackError } from "../packed-errors.ts";
+import { Peer } from "../peer.ts";
 import {
   type AttemptStart,
   type HandlerEnd,
@@ -12,9 +13,9 @@ import {
   type RunnerCalls,
   type TxChange,
   type WorkerCalls,
-} from "../protocol.js";
-import { RemoteAttempt, type RunnerPorts } from "./remote-attempt.js";
-import type { WorkerLink } from "./worker-link.js";
+} from "../protocol.ts";
+import { RemoteAttempt, type RunnerPorts } from "./remote-attempt.ts";
+import type { WorkerLink } from "./worker-link.ts";
 
 type Import = (url: string) => Promise<{ readonly default?: unknown; readonly errors?: unknown }>;
 

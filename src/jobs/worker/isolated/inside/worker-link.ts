@@ -1,5 +1,5 @@
 import { Worker, workerData } from "node:worker_threads";
-import { LIFELINE_FD, type ThreadData, type ToRunner, type ToWorker } from "../protocol.js";
+import { LIFELINE_FD, type ThreadData, type ToRunner, type ToWorker } from "../protocol.ts";
 
 /** A runner's channel to its worker. It keeps the runner alive. */
 export interface WorkerLink {

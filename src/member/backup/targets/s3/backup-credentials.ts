@@ -1,5 +1,7 @@
 import { types } from "node:util";
-import { abortable, type Clock, EngineError } from "@d-engine/core";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { abortable } from "../../../../base/timing/sleep.ts";
 
 /** Credentials for S3, in the form that the AWS SDK uses. */
 export interface BackupCredentials {

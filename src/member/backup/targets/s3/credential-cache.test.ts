@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { BackupCredentialsProvider } from "./backup-credentials.js";
-import { CredentialCache, type CredentialSetup } from "./credential-cache.js";
+import type { BackupCredentialsProvider } from "./backup-credentials.ts";
+import { CredentialCache, type CredentialSetup } from "./credential-cache.ts";
 
 const minuteMs = 60_000;
 const { signal } = new AbortController();

@@ -1,4 +1,5 @@
-import { abortable, type Clock } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { abortable } from "../../../../base/timing/sleep.ts";
 import {
   askSource,
   type BackupCredentials,
@@ -8,9 +9,9 @@ import {
   checkedCredentials,
   functionSource,
   type S3Credentials,
-} from "./backup-credentials.js";
-import { type RoleClock, roleSource } from "./role-source.js";
-import { readVariable, type Variables } from "./s3-account.js";
+} from "./backup-credentials.ts";
+import { type RoleClock, roleSource } from "./role-source.ts";
+import { readVariable, type Variables } from "./s3-account.ts";
 
 export interface CredentialSetup {
   /** The `backupCredentials` setting, which takes precedence over the variables. */

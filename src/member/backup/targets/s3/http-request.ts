@@ -1,6 +1,6 @@
 import { type IncomingMessage, type OutgoingHttpHeaders, request as plainRequest } from "node:http";
 import { request as tlsRequest } from "node:https";
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
 
 /** An HTTP/1.1 request to a service outside the cluster. */
 export interface OutgoingRequest {

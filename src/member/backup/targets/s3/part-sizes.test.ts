@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { expect, it } from "vitest";
-import { inBlocks } from "../../format/in-blocks.js";
-import { partBytesOf } from "./s3-target.js";
+import { inBlocks } from "../../format/in-blocks.ts";
+import { partBytesOf } from "./s3-target.ts";
 
 it.each([0, 1e10, 1e11])(
   "fits far more than an estimate of %d bytes into 10,000 parts",

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { containerUrl, stsUrl } from "./role-source.js";
+import { containerUrl, stsUrl } from "./role-source.ts";
 
 // These tests only compute URLs. Nothing is sent.
 

@@ -1,15 +1,17 @@
 import { isIPv4 } from "node:net";
-import { backoffMs, type Clock, sleep } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { backoffMs } from "../../../../base/timing/backoff.ts";
+import { sleep } from "../../../../base/timing/sleep.ts";
 import {
   type FileFormat,
   readUserFile,
   UserFileError,
-  userText,
-} from "@d-engine/platform/internal";
-import { type CredentialSource, CredentialsError, withoutSecrets } from "./backup-credentials.js";
-import { type OutgoingRequest, readText, sendRequest } from "./http-request.js";
-import { amazonHost, readRegion, readVariable, type Variables } from "./s3-account.js";
-import { textOf } from "./xml.js";
+} from "../../../../platform/user-files/user-file.ts";
+import { userText } from "../../../../platform/user-files/user-text.ts";
+import { type CredentialSource, CredentialsError, withoutSecrets } from "./backup-credentials.ts";
+import { type OutgoingRequest, readText, sendRequest } from "./http-request.ts";
+import { amazonHost, readRegion, readVariable, type Variables } from "./s3-account.ts";
+import { textOf } from "./xml.ts";
 
 export type RoleClock = Pick<Clock, "setTimer" | "keepProcess">;
 

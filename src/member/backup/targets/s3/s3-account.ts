@@ -1,5 +1,5 @@
-import { parseEndpoint } from "../backup-location.js";
-import { CredentialsError } from "./backup-credentials.js";
+import { parseEndpoint } from "../backup-location.ts";
+import { CredentialsError } from "./backup-credentials.ts";
 
 export type Variables = Readonly<Record<string, string | undefined>>;
 

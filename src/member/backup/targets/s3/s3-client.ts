@@ -1,12 +1,15 @@
 import type { IncomingMessage } from "node:http";
-import { backoffMs, type Clock, EngineError, sleep } from "@d-engine/core";
 import aws4 from "aws4";
-import { CredentialsError } from "./backup-credentials.js";
-import { CredentialCache, type SourcedCredentials } from "./credential-cache.js";
-import { type RequestTimeouts, readText, sendRequest } from "./http-request.js";
-import { readAccount, type S3Account, type Variables } from "./s3-account.js";
-import { S3Error } from "./s3-error.js";
-import { elements } from "./xml.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { backoffMs } from "../../../../base/timing/backoff.ts";
+import { sleep } from "../../../../base/timing/sleep.ts";
+import { CredentialsError } from "./backup-credentials.ts";
+import { CredentialCache, type SourcedCredentials } from "./credential-cache.ts";
+import { type RequestTimeouts, readText, sendRequest } from "./http-request.ts";
+import { readAccount, type S3Account, type Variables } from "./s3-account.ts";
+import { S3Error } from "./s3-error.ts";
+import { elements } from "./xml.ts";
 
 /** The endpoint, credentials and limits of a client. */
 export interface S3Access {

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { EngineError, type EngineErrorCode } from "@d-engine/core";
-import type { SourcedCredentials } from "./credential-cache.js";
-import { textOf } from "./xml.js";
+import { EngineError, type EngineErrorCode } from "../../../../base/errors.ts";
+import type { SourcedCredentials } from "./credential-cache.ts";
+import { textOf } from "./xml.ts";
 
 /** Codes that are worth a retry whatever their HTTP status. `BadDigest` means damage in transit. */
 const transientCodes =

@@ -1,11 +1,12 @@
 import { createHash, getFips, webcrypto } from "node:crypto";
-import { EngineError, realTime } from "@d-engine/core";
-import { BACKUP_NAME_START } from "../../format/backup-name.js";
-import { inBlocks } from "../../format/in-blocks.js";
-import type { BackupTarget, TargetEntry } from "../backup-target.js";
-import type { S3Client, S3Request } from "./s3-client.js";
-import { S3Error } from "./s3-error.js";
-import { elements, escaped, textOf } from "./xml.js";
+import { EngineError } from "../../../../base/errors.ts";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import { BACKUP_NAME_START } from "../../format/backup-name.ts";
+import { inBlocks } from "../../format/in-blocks.ts";
+import type { BackupTarget, TargetEntry } from "../backup-target.ts";
+import type { S3Client, S3Request } from "./s3-client.ts";
+import { S3Error } from "./s3-error.ts";
+import { elements, escaped, textOf } from "./xml.ts";
 
 /**
  * S3 allows at most 10,000 parts of 5 MiB to 5 GiB, and some services require equal sizes. The

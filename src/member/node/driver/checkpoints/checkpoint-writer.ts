@@ -1,20 +1,16 @@
-import { encodeSnapshotRecords } from "@d-engine/codec";
-import {
-  type Clock,
-  EngineError,
-  invariant,
-  type LogId,
-  type NodeId,
-  type RaftNode,
-  type StateMachine,
-  type StateSnapshot,
-} from "@d-engine/core";
-import type { PagedState, PageStore } from "@d-engine/core/internal";
-import type { AppliedConfiguration } from "../membership/applied-configuration.js";
-import type { Counters } from "../metrics/metrics.js";
-import { Pacer } from "../snapshots/pacer.js";
-import { snapshotHead } from "../snapshots/snapshot-head.js";
-import { flushPages } from "./flush-pages.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogId, NodeId } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { PagedState, PageStore } from "../../../../raft/ports/page-store.ts";
+import type { StateMachine, StateSnapshot } from "../../../../raft/ports/state-machine.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { encodeSnapshotRecords } from "../../../../wire/codec/snapshot-records.ts";
+import type { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import { Pacer } from "../snapshots/pacer.ts";
+import { snapshotHead } from "../snapshots/snapshot-head.ts";
+import { flushPages } from "./flush-pages.ts";
 
 export interface CheckpointWriterSetup {
   readonly authorId: NodeId;

@@ -1,15 +1,21 @@
-import { EngineError, isEngineError, type Logger, type LogIndex } from "@d-engine/core";
-import { type CleaningEffort, type CleaningPass, PageFailure } from "@d-engine/core/internal";
-import { Cooldown } from "../snapshots/cooldown.js";
-import { Deferred } from "../snapshots/deferred.js";
-import type { LogBudget } from "../snapshots/log-budget.js";
-import { Pacer } from "../snapshots/pacer.js";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import {
+  type CleaningEffort,
+  type CleaningPass,
+  PageFailure,
+} from "../../../../raft/ports/page-store.ts";
+import { Cooldown } from "../snapshots/cooldown.ts";
+import { Deferred } from "../snapshots/deferred.ts";
+import type { LogBudget } from "../snapshots/log-budget.ts";
+import { Pacer } from "../snapshots/pacer.ts";
 import {
   CheckpointAbandoned,
   CheckpointWriter,
   type CheckpointWriterSetup,
-} from "./checkpoint-writer.js";
-import { DiskPressure } from "./disk-pressure.js";
+} from "./checkpoint-writer.ts";
+import { DiskPressure } from "./disk-pressure.ts";
 
 export interface CheckpointerSetup extends CheckpointWriterSetup {
   readonly budget: Pick<LogBudget, "isDue" | "replayMs" | "logBytes" | "mark" | "covered">;

@@ -1,9 +1,11 @@
-import { type LogIndex, type SnapshotStore, sleep } from "@d-engine/core";
-import { PageFailure } from "@d-engine/core/internal";
-import type { ResolvedDriverOptions } from "../options.js";
-import { Pacer } from "../snapshots/pacer.js";
-import { Checkpointer, type CheckpointerSetup } from "./checkpointer.js";
-import { PageScrubber } from "./page-scrubber.js";
+import type { LogIndex } from "../../../../base/ids.ts";
+import { sleep } from "../../../../base/timing/sleep.ts";
+import { PageFailure } from "../../../../raft/ports/page-store.ts";
+import type { SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import type { ResolvedDriverOptions } from "../options.ts";
+import { Pacer } from "../snapshots/pacer.ts";
+import { Checkpointer, type CheckpointerSetup } from "./checkpointer.ts";
+import { PageScrubber } from "./page-scrubber.ts";
 
 export interface CheckpointsSetup extends CheckpointerSetup {
   readonly snapshots: SnapshotStore;

@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import type { CleaningPass, PagedState, PageStore } from "@d-engine/core/internal";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { CleaningPass, PagedState, PageStore } from "../../../../raft/ports/page-store.ts";
 
 export interface DiskPressureSetup {
   readonly state: Pick<PagedState, "disk" | "changedBytes" | "freedBytes" | "counts">;

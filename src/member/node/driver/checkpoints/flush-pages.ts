@@ -1,5 +1,10 @@
-import { isEngineError } from "@d-engine/core";
-import type { ChangedPages, PagedState, PageFlush, PageStore } from "@d-engine/core/internal";
+import { isEngineError } from "../../../../base/errors.ts";
+import type {
+  ChangedPages,
+  PagedState,
+  PageFlush,
+  PageStore,
+} from "../../../../raft/ports/page-store.ts";
 
 /** The bytes that a flush has written, and the files that its state refers to. */
 export interface Flushed {

@@ -1,7 +1,7 @@
-import type { Clock } from "@d-engine/core";
-import type { PagedState } from "@d-engine/core/internal";
-import type { Counters } from "../metrics/metrics.js";
-import { Pacer } from "../snapshots/pacer.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { PagedState } from "../../../../raft/ports/page-store.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import { Pacer } from "../snapshots/pacer.ts";
 
 export interface PageScrubberSetup {
   readonly state: PagedState;

@@ -1,14 +1,14 @@
-import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { expect, it } from "vitest";
-import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics/metrics.js";
-import type { BudgetMark } from "../snapshots/log-budget.js";
-import { put } from "../testing/commands.js";
-import { kv } from "../testing/kv-commands.js";
-import { SizedPages } from "../testing/sized-pages.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { Checkpointer } from "./checkpointer.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../../base/ids.ts";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import { Counters } from "../metrics/metrics.ts";
+import type { BudgetMark } from "../snapshots/log-budget.ts";
+import { put } from "../testing/commands.ts";
+import { kv } from "../testing/kv-commands.ts";
+import { SizedPages } from "../testing/sized-pages.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { Checkpointer } from "./checkpointer.ts";
 
 const changedBytesMax = 2 ** 20;
 const keys = 4_000;

@@ -1,10 +1,12 @@
-import type { Clock, LogId, NodeId, StateMachine } from "@d-engine/core";
-import { invariant } from "@d-engine/core";
-import type { PageStore } from "@d-engine/core/internal";
-import { Counters } from "../metrics/metrics.js";
-import { loadSnapshot } from "../snapshots/state-loader.js";
-import { CheckpointWriter } from "./checkpoint-writer.js";
-import { Spiller } from "./flush-pages.js";
+import type { LogId, NodeId } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { PageStore } from "../../../../raft/ports/page-store.ts";
+import type { StateMachine } from "../../../../raft/ports/state-machine.ts";
+import { Counters } from "../metrics/metrics.ts";
+import { loadSnapshot } from "../snapshots/state-loader.ts";
+import { CheckpointWriter } from "./checkpoint-writer.ts";
+import { Spiller } from "./flush-pages.ts";
 
 export interface FirstCheckpoint {
   readonly pages: PageStore;

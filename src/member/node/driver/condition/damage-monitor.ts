@@ -1,6 +1,7 @@
-import { isEngineError, type RaftNode } from "@d-engine/core";
-import type { KnownDamage } from "@d-engine/core/internal";
-import type { DriverSetup } from "../driver-setup.js";
+import { isEngineError } from "../../../../base/errors.ts";
+import type { KnownDamage } from "../../../../raft/ports/page-store.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { DriverSetup } from "../driver-setup.ts";
 
 /**
  * Reports damaged pages, and remembers them for the next start (rule: damage-stays-reported). Only a

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { put } from "../testing/commands.js";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { type RunningKvNode, startCluster } from "../testing/start-kv-node.js";
-import type { VirtualClock } from "../testing/virtual-clock.js";
+import { put } from "../testing/commands.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { type RunningKvNode, startCluster } from "../testing/start-kv-node.ts";
+import type { VirtualClock } from "../testing/virtual-clock.ts";
 
 async function leaderAndOthers() {
   const cluster = await startCluster();

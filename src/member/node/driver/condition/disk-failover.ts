@@ -1,14 +1,12 @@
-import type { Logger } from "@d-engine/core";
-import {
-  type Clock,
-  isEngineError,
-  type NodeId,
-  type PeerStatus,
-  type RaftNode,
-} from "@d-engine/core";
-import { successorOf } from "../leadership/successor.js";
-import type { Latencies } from "../metrics/latencies.js";
-import type { DiskRoom } from "./disk-room.js";
+import { isEngineError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { PeerStatus } from "../../../../raft/status.ts";
+import { successorOf } from "../leadership/successor.ts";
+import type { Latencies } from "../metrics/latencies.ts";
+import type { DiskRoom } from "./disk-room.ts";
 
 export interface DiskFailoverSetup {
   readonly node: RaftNode;

@@ -1,4 +1,5 @@
-import type { Envelope, Message, NodeId } from "@d-engine/core";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Envelope, Message } from "../../../../raft/message.ts";
 
 /**
  * Tracks whether this node and its peers have disk space for another log segment. Followers report

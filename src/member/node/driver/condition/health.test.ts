@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { DISK_HANG_MS, type HealthFacts, judgeHealth, LOOP_OWED_MS } from "./health.js";
+import { DISK_HANG_MS, type HealthFacts, judgeHealth, LOOP_OWED_MS } from "./health.ts";
 
 const leader: HealthFacts = {
   state: "running",

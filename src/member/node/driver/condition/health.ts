@@ -1,5 +1,5 @@
-import type { RoleKind } from "@d-engine/core";
-import type { NodeState } from "../lifecycle.js";
+import type { RoleKind } from "../../../../raft/effects.ts";
+import type { NodeState } from "../lifecycle.ts";
 
 /** The inputs of a health check. */
 export interface HealthFacts {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { LoopWatch } from "./loop-watch.js";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { LoopWatch } from "./loop-watch.ts";
 
 async function afterTicks(delaysMs: readonly number[]): Promise<LoopWatch> {
   const clock = new VirtualClock();

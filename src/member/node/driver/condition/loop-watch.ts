@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
 
 /** Shorter delays are normal work and do not count as stalls. */
 const delayMsMin = 100;

@@ -1,9 +1,10 @@
-import type { NodeIdentity, RaftOptions } from "@d-engine/core";
-import type { LeaderSilence } from "../leadership/leader-silence.js";
-import { DiskFailover, type DiskFailoverSetup } from "./disk-failover.js";
-import type { HealthFacts } from "./health.js";
-import { LoopWatch } from "./loop-watch.js";
-import { TurnWatch, type TurnWatchSetup } from "./turn-watch.js";
+import type { RaftOptions } from "../../../../raft/options.ts";
+import type { NodeIdentity } from "../../../../raft/ports/storage-engine.ts";
+import type { LeaderSilence } from "../leadership/leader-silence.ts";
+import { DiskFailover, type DiskFailoverSetup } from "./disk-failover.ts";
+import type { HealthFacts } from "./health.ts";
+import { LoopWatch } from "./loop-watch.ts";
+import { TurnWatch, type TurnWatchSetup } from "./turn-watch.ts";
 
 export interface NodeConditionSetup extends DiskFailoverSetup, TurnWatchSetup {
   readonly storage: { readonly identity: Pick<NodeIdentity, "joinedAt"> };

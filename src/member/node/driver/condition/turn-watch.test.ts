@@ -1,7 +1,8 @@
-import { countWork, silentLogger } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { TurnWatch } from "./turn-watch.js";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import { countWork } from "../../../../base/work.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { TurnWatch } from "./turn-watch.ts";
 
 /** Creates a `TurnWatch` and collects its warnings. */
 function newWatch() {

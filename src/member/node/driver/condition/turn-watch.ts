@@ -1,4 +1,6 @@
-import { type Clock, type Logger, type WorkDone, workDone, workSince } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import { type WorkDone, workDone, workSince } from "../../../../base/work.ts";
 
 export interface TurnWatchSetup {
   readonly clock: Clock;

@@ -1,4 +1,7 @@
-import type { Clock, Message, RaftNode, Transport } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Message } from "../../../../raft/message.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
 
 export interface LeaderSilenceSetup {
   readonly node: RaftNode;

@@ -1,4 +1,4 @@
-import type { LeaderInfo } from "@d-engine/client";
+import type { LeaderInfo } from "../../../../client/api/client-types.ts";
 
 export type LeaderListener = (leader: LeaderInfo | undefined) => void;
 

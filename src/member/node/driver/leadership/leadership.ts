@@ -1,10 +1,13 @@
-import type { LeaderInfo } from "@d-engine/client";
-import type { LeaderHint, Logger, RaftNode, RoleChange } from "@d-engine/core";
-import type { MemberAddresses } from "../membership/member-addresses.js";
-import type { Counters } from "../metrics/metrics.js";
-import type { DriverObserver } from "../observer.js";
-import type { LeaderTracker } from "./leader-tracker.js";
-import { RoleLog } from "./role-log.js";
+import type { LeaderHint } from "../../../../base/errors.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { LeaderInfo } from "../../../../client/api/client-types.ts";
+import type { RoleChange } from "../../../../raft/effects.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { MemberAddresses } from "../membership/member-addresses.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import type { DriverObserver } from "../observer.ts";
+import type { LeaderTracker } from "./leader-tracker.ts";
+import { RoleLog } from "./role-log.ts";
 
 export interface LeadershipSetup {
   readonly node: RaftNode;

@@ -1,8 +1,8 @@
-import type { LeaderInfo } from "@d-engine/client";
-import type { ChangeSource } from "@d-engine/client/internal";
-import type { NodeCondition } from "../condition/node-condition.js";
-import type { Membership } from "../membership/membership.js";
-import type { LeaderTracker } from "./leader-tracker.js";
+import type { ChangeSource } from "../../../../client/api/changes.ts";
+import type { LeaderInfo } from "../../../../client/api/client-types.ts";
+import type { NodeCondition } from "../condition/node-condition.ts";
+import type { Membership } from "../membership/membership.ts";
+import type { LeaderTracker } from "./leader-tracker.ts";
 
 export interface ReadyLeaderParts {
   readonly leader: LeaderTracker;

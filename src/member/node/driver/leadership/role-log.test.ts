@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { LogFields } from "../../../../core/src/ports/logger.js";
-import { startKvNode } from "../testing/start-kv-node.js";
+import type { LogFields } from "../../../../base/ports/logger.ts";
+import { startKvNode } from "../testing/start-kv-node.ts";
 
 interface Line {
   readonly message: string;

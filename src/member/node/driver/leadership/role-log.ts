@@ -1,4 +1,6 @@
-import type { Logger, NodeId, RoleChange, RoleChangeCode } from "@d-engine/core";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { RoleChange, RoleChangeCode } from "../../../../raft/effects.ts";
 
 /**
  * Logs each role change with its reason. A node without a leader may keep campaigning for days, so

@@ -1,5 +1,7 @@
-import type { Logger } from "@d-engine/core";
-import { isEngineError, type NodeId, type PeerStatus, type RaftStatus } from "@d-engine/core";
+import { isEngineError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { PeerStatus, RaftStatus } from "../../../../raft/status.ts";
 
 /**
  * Tries to transfer leadership, and once more if a voter still responds: the first successor may have been

@@ -1,4 +1,5 @@
-import type { InputEvent, NodeId, RequestId } from "@d-engine/core";
+import type { NodeId, RequestId } from "../../../../base/ids.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
 
 interface Waiting {
   readonly resolve: () => void;

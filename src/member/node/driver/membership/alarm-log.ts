@@ -1,5 +1,6 @@
-import type { Entry, LogIndex } from "@d-engine/core";
-import { type Alarm, decodeSystemCommand, isSystemCommand } from "./system-command.js";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import { type Alarm, decodeSystemCommand, isSystemCommand } from "./system-command.ts";
 
 /** The alarms that operators have raised, as this node knows them. */
 export interface AlarmState {

@@ -1,15 +1,8 @@
-import {
-  type Entry,
-  LOG_ORIGIN,
-  type LogIndex,
-  type MembershipChange,
-  type MembershipConfiguration,
-  NOOP,
-  type NodeId,
-  type Term,
-} from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { AppliedConfiguration } from "./applied-configuration.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../../base/ids.ts";
+import { type Entry, type MembershipChange, NOOP } from "../../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { AppliedConfiguration } from "./applied-configuration.ts";
 
 const one: MembershipConfiguration = {
   logId: LOG_ORIGIN,

@@ -1,4 +1,6 @@
-import { changeConfiguration, type Entry, type MembershipConfiguration } from "@d-engine/core";
+import type { Entry } from "../../../../raft/entry.ts";
+import { changeConfiguration } from "../../../../raft/membership/change-configuration.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
 
 /**
  * The configuration as of the last applied entry. The core may be ahead, because it adopts a change

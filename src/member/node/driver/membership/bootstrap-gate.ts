@@ -1,12 +1,8 @@
-import type {
-  EngineError,
-  Entry,
-  LogId,
-  MembershipConfiguration,
-  Message,
-  NodeId,
-  Term,
-} from "@d-engine/core";
+import type { EngineError } from "../../../../base/errors.ts";
+import type { LogId, NodeId, Term } from "../../../../base/ids.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { Message } from "../../../../raft/message.ts";
 
 /** The operations that a `BootstrapGate` needs from its node. */
 export interface WaitingNode {

@@ -1,6 +1,7 @@
-import { LOG_ORIGIN, type MembershipConfiguration, nodeId } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { MemberAddresses } from "./member-addresses.js";
+import { LOG_ORIGIN, nodeId } from "../../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { MemberAddresses } from "./member-addresses.ts";
 
 const configuration: MembershipConfiguration = {
   logId: LOG_ORIGIN,

@@ -1,4 +1,5 @@
-import type { Member, MembershipConfiguration, NodeId } from "@d-engine/core";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Member, MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
 
 /** The addresses and zones recorded for members since they were added. */
 export interface PlaceRecords {

@@ -1,18 +1,17 @@
+import { describe, expect, it } from "vitest";
+import { EngineError } from "../../../../base/errors.ts";
 import {
-  EngineError,
-  type Entry,
-  type InputEvent,
   LOG_ORIGIN,
   type LogIndex,
-  type MembershipConfiguration,
-  NOOP,
   type NodeId,
   type RequestId,
   type Term,
-} from "@d-engine/core";
-import { describe, expect, it } from "vitest";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { MembershipChanges } from "./membership-changes.js";
+} from "../../../../base/ids.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import { type Entry, NOOP } from "../../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { MembershipChanges } from "./membership-changes.ts";
 
 const simple: MembershipConfiguration = {
   logId: LOG_ORIGIN,

@@ -1,15 +1,10 @@
-import type { CancelSignal } from "@d-engine/core";
-import {
-  EngineError,
-  type Entry,
-  type InputEvent,
-  type LogIndex,
-  type MembershipChange,
-  type MembershipConfiguration,
-  type RequestId,
-  type Term,
-} from "@d-engine/core";
-import { expireWaiters, Gauge, Waiter } from "../waiter.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex, RequestId, Term } from "../../../../base/ids.ts";
+import type { CancelSignal } from "../../../../base/ports/cancel-signal.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import type { Entry, MembershipChange } from "../../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { expireWaiters, Gauge, Waiter } from "../waiter.ts";
 
 export interface MembershipRequest {
   readonly requestId: RequestId;

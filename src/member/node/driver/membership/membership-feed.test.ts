@@ -1,7 +1,7 @@
-import type { MembershipConfiguration } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { MembershipFeed } from "./membership-feed.js";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { MembershipFeed } from "./membership-feed.ts";
 
 const configuration = (index: number) =>
   ({ logId: { index }, members: [] }) as unknown as MembershipConfiguration;

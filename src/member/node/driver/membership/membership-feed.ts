@@ -1,4 +1,5 @@
-import type { Clock, MembershipConfiguration } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
 
 export type MembershipListener = (configuration: MembershipConfiguration) => void;
 

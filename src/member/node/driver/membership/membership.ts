@@ -1,14 +1,12 @@
-import type {
-  Clock,
-  EngineError,
-  Logger,
-  LogIndex,
-  MembershipConfiguration,
-  NodeIdentity,
-} from "@d-engine/core";
-import { AppliedConfiguration } from "./applied-configuration.js";
-import { MembershipFeed } from "./membership-feed.js";
-import { removalOf, reportedRemoval } from "./removal.js";
+import type { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../../raft/ports/storage-engine.ts";
+import { AppliedConfiguration } from "./applied-configuration.ts";
+import { MembershipFeed } from "./membership-feed.ts";
+import { removalOf, reportedRemoval } from "./removal.ts";
 
 export interface MembershipSetup {
   readonly identity: NodeIdentity;

@@ -1,5 +1,7 @@
-import type { Member, MembershipConfiguration, RaftNode, Transport } from "@d-engine/core";
-import type { MemberAddresses } from "./member-addresses.js";
+import type { Member, MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { MemberAddresses } from "./member-addresses.ts";
 
 /**
  * Keeps the transport's peer list up to date. It includes the current members, the outgoing voters

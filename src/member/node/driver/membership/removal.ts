@@ -1,10 +1,7 @@
-import {
-  EngineError,
-  type LogIndex,
-  type MembershipConfiguration,
-  type NodeId,
-  type NodeIdentity,
-} from "@d-engine/core";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { NodeIdentity } from "../../../../raft/ports/storage-engine.ts";
 
 /**
  * Returns an error if a committed configuration has removed this node. A configuration from before

@@ -1,5 +1,6 @@
-import type { NodeId, Promotion } from "@d-engine/core";
-import type { ReservedPromotion } from "./system-command.js";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Promotion } from "../../../../raft/membership/promotion.ts";
+import type { ReservedPromotion } from "./system-command.ts";
 
 /** The applied record of the node IDs that the cluster has handed out (rule: reserved-ids). */
 export interface ReservedIds {

@@ -1,12 +1,8 @@
-import {
-  assertNever,
-  EngineError,
-  type NodeId,
-  nodeId,
-  type Promotion,
-  type Term,
-} from "@d-engine/core";
-import { create, fromBinary, system, toBinary } from "@d-engine/proto";
+import { EngineError } from "../../../../base/errors.ts";
+import { type NodeId, nodeId, type Term } from "../../../../base/ids.ts";
+import { assertNever } from "../../../../base/invariant.ts";
+import type { Promotion } from "../../../../raft/membership/promotion.ts";
+import { create, fromBinary, system, toBinary } from "../../../../wire/proto/index.ts";
 
 /** An internal command that a node writes to the log. */
 export type SystemCommand = RegisterInstance | RaiseLevel | PlaceMember | ReserveId | ExpectMember;

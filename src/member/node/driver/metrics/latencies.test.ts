@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { Latencies } from "./latencies.js";
-import { LatencyHistogram } from "./latency-histogram.js";
+import { Latencies } from "./latencies.ts";
+import { LatencyHistogram } from "./latency-histogram.ts";
 
 describe("Latencies", () => {
   it("measures each batch's time to durability, even when several batches are reported together", () => {

@@ -1,5 +1,5 @@
-import { Fifo } from "../fifo.js";
-import { type HistogramReading, LatencyHistogram } from "./latency-histogram.js";
+import { Fifo } from "../fifo.ts";
+import { type HistogramReading, LatencyHistogram } from "./latency-histogram.ts";
 
 /** Latency histograms in milliseconds, since the node started. */
 export interface LatencyReadings {

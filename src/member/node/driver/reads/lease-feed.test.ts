@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { put } from "../testing/commands.js";
-import { startCluster } from "../testing/start-kv-node.js";
+import { put } from "../testing/commands.ts";
+import { startCluster } from "../testing/start-kv-node.ts";
 
 /** Starts a cluster and tracks the lease expiry that its leader last published. */
 async function startWithFeed() {

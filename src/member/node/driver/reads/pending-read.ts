@@ -1,5 +1,5 @@
-import type { CancelSignal } from "@d-engine/core";
-import { type Gauge, Waiter } from "../waiter.js";
+import type { CancelSignal } from "../../../../base/ports/cancel-signal.ts";
+import { type Gauge, Waiter } from "../waiter.ts";
 
 /**
  * The result of a read that is too long for one event-loop iteration. Each call to `steps.next()`

@@ -1,12 +1,13 @@
-import { EngineError, type LogIndex, type RequestId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import type { WaitTimer } from "../metrics/latencies.js";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { TurnBudget } from "../turn-budget.js";
-import { Gauge } from "../waiter.js";
-import { ReadQueue } from "./read-queue.js";
-import { ReadScheduler } from "./read-scheduler.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex, RequestId } from "../../../../base/ids.ts";
+import type { WaitTimer } from "../metrics/latencies.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { TurnBudget } from "../turn-budget.ts";
+import { Gauge } from "../waiter.ts";
+import { ReadQueue } from "./read-queue.ts";
+import { ReadScheduler } from "./read-scheduler.ts";
 
 const at = (index: number) => index as LogIndex;
 const id = (request: number) => request as RequestId;

@@ -1,8 +1,9 @@
-import type { CancelSignal } from "@d-engine/core";
-import { invariant, type LogIndex, type RequestId } from "@d-engine/core";
-import { expireWaiters, type Gauge } from "../waiter.js";
-import { PendingRead } from "./pending-read.js";
-import type { ReadScheduler } from "./read-scheduler.js";
+import type { LogIndex, RequestId } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { CancelSignal } from "../../../../base/ports/cancel-signal.ts";
+import { expireWaiters, type Gauge } from "../waiter.ts";
+import { PendingRead } from "./pending-read.ts";
+import type { ReadScheduler } from "./read-scheduler.ts";
 
 interface ReadBatch {
   waiters: PendingRead[];

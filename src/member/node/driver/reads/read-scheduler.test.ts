@@ -1,11 +1,11 @@
-import { EngineError } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { TurnBudget } from "../turn-budget.js";
-import { Gauge } from "../waiter.js";
-import { LongRead, PendingRead } from "./pending-read.js";
-import { ReadScheduler } from "./read-scheduler.js";
+import { EngineError } from "../../../../base/errors.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { TurnBudget } from "../turn-budget.ts";
+import { Gauge } from "../waiter.ts";
+import { LongRead, PendingRead } from "./pending-read.ts";
+import { ReadScheduler } from "./read-scheduler.ts";
 
 /** Creates a scheduler with a 10 ms budget, and a function that builds a read of a given cost. */
 function newScheduler() {

@@ -1,9 +1,9 @@
-import type { Clock } from "@d-engine/core";
-import { Fifo } from "../fifo.js";
-import type { WaitTimer } from "../metrics/latencies.js";
-import type { TurnBudget } from "../turn-budget.js";
-import { expireWaiters } from "../waiter.js";
-import { LongRead, type PendingRead } from "./pending-read.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { Fifo } from "../fifo.ts";
+import type { WaitTimer } from "../metrics/latencies.ts";
+import type { TurnBudget } from "../turn-budget.ts";
+import { expireWaiters } from "../waiter.ts";
+import { LongRead, type PendingRead } from "./pending-read.ts";
 
 /** A batch of reads that are ready to be served. */
 export interface ReadyReads {

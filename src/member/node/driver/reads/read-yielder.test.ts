@@ -1,6 +1,6 @@
-import { nodeClock } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
-import { ReadYielder } from "./read-yielder.js";
+import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
+import { ReadYielder } from "./read-yielder.ts";
 
 describe("ReadYielder", () => {
   it("resolves immediately, but yields to the event loop in a tight read loop", async () => {

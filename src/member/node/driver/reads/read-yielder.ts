@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
 
 /** Number of reads between yields. Serving that many from memory takes a few milliseconds. */
 const answersMax = 10_000;

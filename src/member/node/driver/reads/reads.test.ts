@@ -1,11 +1,12 @@
-import type { LogIndex, RaftNode } from "@d-engine/core";
-import { ClockWatch } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { Latencies } from "../metrics/latencies.js";
-import { Counters } from "../metrics/metrics.js";
-import { DRIVER_DEFAULTS } from "../options.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { Reads } from "./reads.js";
+import { ClockWatch } from "../../../../base/clock-watch.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { Latencies } from "../metrics/latencies.ts";
+import { Counters } from "../metrics/metrics.ts";
+import { DRIVER_DEFAULTS } from "../options.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { Reads } from "./reads.ts";
 
 it("lets a queued lease read fall back to ReadIndex even when the pending read limit is reached", () => {
   const counters = new Counters();

@@ -1,25 +1,21 @@
-import type { Consistency } from "@d-engine/client";
-import {
-  type Clock,
-  type ClockWatch,
-  EngineError,
-  type LeaderHint,
-  type LogIndex,
-  type RaftNode,
-  type RequestId,
-} from "@d-engine/core";
-import { restartsOf } from "../block-watch.js";
-import { rateLimited } from "../driver-errors.js";
-import type { Latencies } from "../metrics/latencies.js";
-import type { Counters } from "../metrics/metrics.js";
-import type { DriverOptions } from "../options.js";
-import type { DeadlineOptions, DriverReadOptions } from "../request-options.js";
-import { TurnBudget } from "../turn-budget.js";
-import { Gauge } from "../waiter.js";
-import { LongRead, PendingRead } from "./pending-read.js";
-import { ReadQueue } from "./read-queue.js";
-import { ReadScheduler } from "./read-scheduler.js";
-import { ReadYielder } from "./read-yielder.js";
+import type { ClockWatch } from "../../../../base/clock-watch.ts";
+import { EngineError, type LeaderHint } from "../../../../base/errors.ts";
+import type { LogIndex, RequestId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Consistency } from "../../../../client/api/client-types.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { restartsOf } from "../block-watch.ts";
+import { rateLimited } from "../driver-errors.ts";
+import type { Latencies } from "../metrics/latencies.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import type { DriverOptions } from "../options.ts";
+import type { DeadlineOptions, DriverReadOptions } from "../request-options.ts";
+import { TurnBudget } from "../turn-budget.ts";
+import { Gauge } from "../waiter.ts";
+import { LongRead, PendingRead } from "./pending-read.ts";
+import { ReadQueue } from "./read-queue.ts";
+import { ReadScheduler } from "./read-scheduler.ts";
+import { ReadYielder } from "./read-yielder.ts";
 
 /** Consistency levels that can be served from local state alone. */
 export type LocalLevel = "eventual" | "lease";

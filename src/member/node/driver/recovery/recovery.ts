@@ -1,26 +1,21 @@
-import {
-  APPLY_AGAIN,
-  type Clock,
-  EngineError,
-  type Entry,
-  entryBytes,
-  type LogIndex,
-  type LogStore,
-  type MembershipConfiguration,
-  type OpenedStorage,
-  type RaftNodeSetup,
-  type RecoveryProgress,
-  type StateMachine,
-} from "@d-engine/core";
-import type { CheckpointReader } from "@d-engine/core/internal";
-import { applyPart } from "../apply-pipeline.js";
-import type { Spiller } from "../checkpoints/flush-pages.js";
-import { AppliedConfiguration } from "../membership/applied-configuration.js";
-import { removalOf } from "../membership/removal.js";
-import { decodeSystemCommand, isSystemCommand } from "../membership/system-command.js";
-import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.js";
-import type { Applied } from "../snapshots/replay-cost.js";
-import { entryFailure } from "./stored-damage.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { type Entry, entryBytes } from "../../../../raft/entry.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { CheckpointReader } from "../../../../raft/ports/page-store.ts";
+import { APPLY_AGAIN, type StateMachine } from "../../../../raft/ports/state-machine.ts";
+import type { OpenedStorage, RecoveryProgress } from "../../../../raft/ports/storage-engine.ts";
+import type { RaftNodeSetup } from "../../../../raft/state.ts";
+import { applyPart } from "../apply-pipeline.ts";
+import type { Spiller } from "../checkpoints/flush-pages.ts";
+import { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import { removalOf } from "../membership/removal.ts";
+import { decodeSystemCommand, isSystemCommand } from "../membership/system-command.ts";
+import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.ts";
+import type { Applied } from "../snapshots/replay-cost.ts";
+import { entryFailure } from "./stored-damage.ts";
 
 /** Recovery is read-only, so `d-engine repair` can run it on a directory under inspection. */
 type RecoveryLog = Pick<LogStore, "recovered" | "read" | "locationOf">;

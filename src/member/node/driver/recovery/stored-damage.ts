@@ -1,13 +1,10 @@
-import { CodecError } from "@d-engine/codec";
-import {
-  EngineError,
-  InvariantViolation,
-  isEngineError,
-  type LogIndex,
-  type LogStore,
-  type SnapshotFile,
-} from "@d-engine/core";
-import { PageFailure } from "@d-engine/core/internal";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import { InvariantViolation } from "../../../../base/invariant.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import { PageFailure } from "../../../../raft/ports/page-store.ts";
+import type { SnapshotFile } from "../../../../raft/ports/snapshot-store.ts";
+import { CodecError } from "../../../../wire/codec/codec-error.ts";
 
 /** `DATA_CORRUPTION` for an entry or a snapshot that has valid checksums but cannot be used. */
 export class StoredDamage extends EngineError {

@@ -1,14 +1,12 @@
-import {
-  type EngineError,
-  type MembershipConfiguration,
-  RAFT_DEFAULTS,
-  RaftNode,
-} from "@d-engine/core";
-import { applyEntry } from "../apply-pipeline.js";
-import { AppliedConfiguration } from "../membership/applied-configuration.js";
-import { removalOf } from "../membership/removal.js";
-import { type RecoverySetup, recoverState } from "./recovery.js";
-import { entryFailure } from "./stored-damage.js";
+import type { EngineError } from "../../../../base/errors.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { RAFT_DEFAULTS } from "../../../../raft/options.ts";
+import { RaftNode } from "../../../../raft/raft-node.ts";
+import { applyEntry } from "../apply-pipeline.ts";
+import { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import { removalOf } from "../membership/removal.ts";
+import { type RecoverySetup, recoverState } from "./recovery.ts";
+import { entryFailure } from "./stored-damage.ts";
 
 /** The result of a dry-run startup that has applied all entries known to be committed. */
 export interface TrialStart {

@@ -1,6 +1,7 @@
-import type { InstallSnapshot, LogIndex, NodeId, Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { isWellFormed } from "./chunk-window.js";
+import type { LogIndex, NodeId, Term } from "../../../../base/ids.ts";
+import type { InstallSnapshot } from "../../../../raft/message.ts";
+import { isWellFormed } from "./chunk-window.ts";
 
 const chunk = (sequence: number, bytes: number) => ({
   sequence,

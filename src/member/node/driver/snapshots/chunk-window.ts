@@ -1,4 +1,4 @@
-import type { InstallSnapshot } from "@d-engine/core";
+import type { InstallSnapshot } from "../../../../raft/message.ts";
 
 /** Returns the number of chunks in a snapshot of `bytes` bytes. */
 export function chunkCount(bytes: number, chunkBytes: number): number {

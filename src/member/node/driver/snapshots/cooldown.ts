@@ -1,4 +1,5 @@
-import { Backoff, type Clock } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { Backoff } from "../../../../base/timing/backoff.ts";
 
 /** Blocks new attempts for a while after a failure, with exponential backoff. */
 export class Cooldown {

@@ -1,6 +1,6 @@
-import type { Clock } from "@d-engine/core";
 import { expect, it } from "vitest";
-import { FairShare } from "./fair-share.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { FairShare } from "./fair-share.ts";
 
 /** Simulates a node whose event-loop iterations each take `turnMs` and serve `asked` requests. */
 function nodeWithTurns(turnMs: number, asked: number, urgency = 0) {

@@ -1,4 +1,5 @@
-import { type Clock, sleep } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { sleep } from "../../../../base/timing/sleep.ts";
 
 /**
  * Lets background work use an idle event loop freely, but gives it only a small share of a busy

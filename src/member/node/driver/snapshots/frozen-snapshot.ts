@@ -1,20 +1,16 @@
-import { encodeSnapshotRecords } from "@d-engine/codec";
-import {
-  type Clock,
-  countWork,
-  EngineError,
-  invariant,
-  type LogId,
-  type NodeId,
-  type RaftNode,
-  type StateMachine,
-  type StateSnapshot,
-} from "@d-engine/core";
-import type { AppliedConfiguration } from "../membership/applied-configuration.js";
-import { FairShare } from "./fair-share.js";
-import type { LogBudget } from "./log-budget.js";
-import { snapshotHead } from "./snapshot-head.js";
-import type { TrackedTransfer, TransferSpace } from "./transfer-space.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogId, NodeId } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { countWork } from "../../../../base/work.ts";
+import type { StateMachine, StateSnapshot } from "../../../../raft/ports/state-machine.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { encodeSnapshotRecords } from "../../../../wire/codec/snapshot-records.ts";
+import type { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import { FairShare } from "./fair-share.ts";
+import type { LogBudget } from "./log-budget.ts";
+import { snapshotHead } from "./snapshot-head.ts";
+import type { TrackedTransfer, TransferSpace } from "./transfer-space.ts";
 
 export interface FrozenSnapshotSetup {
   readonly authorId: NodeId;

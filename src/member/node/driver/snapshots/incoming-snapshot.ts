@@ -1,22 +1,16 @@
-import {
-  EngineError,
-  type InstallSnapshot,
-  isEngineError,
-  type MembershipConfiguration,
-  type NodeId,
-  type SnapshotLabel,
-  type SnapshotStore,
-  type SnapshotWriter,
-  type StateRestoration,
-  type Term,
-} from "@d-engine/core";
-import { isResourceShortage } from "@d-engine/core/internal";
-import type { Spiller } from "../checkpoints/flush-pages.js";
-import type { Counters } from "../metrics/metrics.js";
-import { chunkCount, equalBytes } from "./chunk-window.js";
-import { type ReceiveProgressSetup, receiveProgress } from "./receive-progress.js";
-import { loadSnapshot } from "./state-loader.js";
-import { checkSpaceToReceive, type TransferDisk } from "./transfer-space.js";
+import { isResourceShortage } from "../../../../base/errno.ts";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { NodeId, Term } from "../../../../base/ids.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { InstallSnapshot, SnapshotLabel } from "../../../../raft/message.ts";
+import type { SnapshotStore, SnapshotWriter } from "../../../../raft/ports/snapshot-store.ts";
+import type { StateRestoration } from "../../../../raft/ports/state-machine.ts";
+import type { Spiller } from "../checkpoints/flush-pages.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import { chunkCount, equalBytes } from "./chunk-window.ts";
+import { type ReceiveProgressSetup, receiveProgress } from "./receive-progress.ts";
+import { loadSnapshot } from "./state-loader.ts";
+import { checkSpaceToReceive, type TransferDisk } from "./transfer-space.ts";
 
 export interface IncomingSnapshotSetup extends ReceiveProgressSetup, TransferDisk {
   readonly snapshots: SnapshotStore;

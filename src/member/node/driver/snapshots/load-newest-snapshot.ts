@@ -1,18 +1,14 @@
-import type { StateRestoration } from "@d-engine/core";
-import {
-  type Clock,
-  EngineError,
-  type LogIndex,
-  type MembershipConfiguration,
-  type OpenedStorage,
-  type RecoveryProgress,
-  type SnapshotFile,
-  type StateMachine,
-} from "@d-engine/core";
-import type { CheckpointReader } from "@d-engine/core/internal";
-import type { Spiller } from "../checkpoints/flush-pages.js";
-import { snapshotFailure } from "../recovery/stored-damage.js";
-import { loadSnapshot } from "./state-loader.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { CheckpointReader } from "../../../../raft/ports/page-store.ts";
+import type { SnapshotFile } from "../../../../raft/ports/snapshot-store.ts";
+import type { StateMachine, StateRestoration } from "../../../../raft/ports/state-machine.ts";
+import type { OpenedStorage, RecoveryProgress } from "../../../../raft/ports/storage-engine.ts";
+import type { Spiller } from "../checkpoints/flush-pages.ts";
+import { snapshotFailure } from "../recovery/stored-damage.ts";
+import { loadSnapshot } from "./state-loader.ts";
 
 export interface LoadNewestSetup {
   readonly storage: Pick<OpenedStorage, "identity" | "snapshots"> & {

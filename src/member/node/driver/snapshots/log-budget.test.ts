@@ -1,8 +1,9 @@
-import type { MembershipConfiguration, SnapshotLabel } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { commandEntry } from "../../../../storage/src/testing/log-session.js";
-import { DRIVER_DEFAULTS, type DriverOptions } from "../options.js";
-import { LogBudget } from "./log-budget.js";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import { commandEntry } from "../../../../store/storage/testing/log-session.ts";
+import { DRIVER_DEFAULTS, type DriverOptions } from "../options.ts";
+import { LogBudget } from "./log-budget.ts";
 
 const MIB = 2 ** 20;
 const entry = commandEntry(1, 1, "x".repeat(MIB));

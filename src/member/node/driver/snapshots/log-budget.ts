@@ -1,8 +1,12 @@
-import type { Entry, LogIndex, LogStore, SnapshotStore, StateMachine } from "@d-engine/core";
-import type { PagedState, PageStore } from "@d-engine/core/internal";
-import type { AppliedConfiguration } from "../membership/applied-configuration.js";
-import type { ResolvedDriverOptions } from "../options.js";
-import { type Applied, ReplayCost } from "./replay-cost.js";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { PagedState, PageStore } from "../../../../raft/ports/page-store.ts";
+import type { SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import type { StateMachine } from "../../../../raft/ports/state-machine.ts";
+import type { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import type { ResolvedDriverOptions } from "../options.ts";
+import { type Applied, ReplayCost } from "./replay-cost.ts";
 
 export interface LogBudgetSetup {
   readonly options: ResolvedDriverOptions;

@@ -1,21 +1,18 @@
-import {
-  EngineError,
-  type InputEvent,
-  type LogId,
-  type LogIndex,
-  type LogStore,
-  type RaftNode,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics/metrics.js";
-import { put, text, utf8 } from "../testing/commands.js";
-import { follow, outcomeOf, resolved } from "../testing/outcome.js";
-import { fill } from "../testing/snapshot-state.js";
-import { startKvNode, startLeader } from "../testing/start-kv-node.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { LogPurger } from "./log-purger.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogId, LogIndex } from "../../../../base/ids.ts";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import { Counters } from "../metrics/metrics.ts";
+import { put, text, utf8 } from "../testing/commands.ts";
+import { follow, outcomeOf, resolved } from "../testing/outcome.ts";
+import { fill } from "../testing/snapshot-state.ts";
+import { startKvNode, startLeader } from "../testing/start-kv-node.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { LogPurger } from "./log-purger.ts";
 
 describe("LogPurger", () => {
   it("purges the entries covered by a durable snapshot, except for a tail kept for followers", async () => {

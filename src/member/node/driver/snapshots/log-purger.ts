@@ -1,16 +1,13 @@
-import type {
-  Clock,
-  InputEvent,
-  Logger,
-  LogId,
-  LogIndex,
-  LogStore,
-  RaftNode,
-} from "@d-engine/core";
-import type { LogTap } from "../log-tap.js";
-import type { Counters } from "../metrics/metrics.js";
-import { Cooldown } from "./cooldown.js";
-import type { LogBudget } from "./log-budget.js";
+import type { LogId, LogIndex } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { LogTap } from "../log-tap.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import { Cooldown } from "./cooldown.ts";
+import type { LogBudget } from "./log-budget.ts";
 
 /** The reason to keep log that a snapshot covers: a member that lags, continuous backup, or `logTailBytes`. */
 export type LogKeptFor = "member" | "backup" | "setting";

@@ -1,21 +1,17 @@
+import type { LogId, NodeId, Term } from "../../../../base/ids.ts";
+import type { Clock, Timer } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { Random } from "../../../../base/ports/random.ts";
+import type { TokenBucket } from "../../../../base/timing/token-bucket.ts";
 import type {
-  Clock,
   InstallSnapshotResponse,
-  Logger,
-  LogId,
-  NodeId,
-  Random,
   SnapshotChunk,
-  SnapshotFile,
   SnapshotLabel,
-  SnapshotStore,
-  Term,
-  Timer,
-  TokenBucket,
-  Transport,
-} from "@d-engine/core";
-import type { Counters } from "../metrics/metrics.js";
-import type { DriverOptions } from "../options.js";
+} from "../../../../raft/message.ts";
+import type { SnapshotFile, SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import type { DriverOptions } from "../options.ts";
 
 export interface OutgoingSnapshotSetup {
   readonly self: NodeId;

@@ -1,4 +1,4 @@
-import type { Clock } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
 
 /** Splits long work into time slices so that the event loop can send heartbeats in between. */
 export class Pacer {

@@ -1,4 +1,7 @@
-import type { Clock, Logger, RecoveryProgress, SnapshotLabel } from "@d-engine/core";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { RecoveryProgress } from "../../../../raft/ports/storage-engine.ts";
 
 export interface ReceiveProgressSetup {
   readonly clock: Clock;

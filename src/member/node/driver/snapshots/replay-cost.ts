@@ -1,4 +1,4 @@
-import { type Entry, entryBytes } from "@d-engine/core";
+import { type Entry, entryBytes } from "../../../../raft/entry.ts";
 
 /** The amount of log applied, and how long the state machine took. */
 export interface Applied {

@@ -1,11 +1,13 @@
-import { EngineError, type MembershipChange, type NodeId } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { put, text, utf8 } from "../testing/commands.js";
-import type { SnapshotOperation } from "../testing/manual-snapshots.js";
-import { follow, outcomeOf, type PromiseState } from "../testing/outcome.js";
-import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.js";
-import { fill, stateInSnapshot } from "../testing/snapshot-state.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { MembershipChange } from "../../../../raft/entry.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import { put, text, utf8 } from "../testing/commands.ts";
+import type { SnapshotOperation } from "../testing/manual-snapshots.ts";
+import { follow, outcomeOf, type PromiseState } from "../testing/outcome.ts";
+import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.ts";
+import { fill, stateInSnapshot } from "../testing/snapshot-state.ts";
 
 const addFour: MembershipChange = {
   kind: "addNode",

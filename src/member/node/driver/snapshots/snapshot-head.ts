@@ -1,15 +1,10 @@
-import {
-  encodeConfigurationRecord,
-  encodeSnapshotMeta,
-  encodeSnapshotRecords,
-} from "@d-engine/codec";
-import {
-  type Clock,
-  type LogId,
-  type MembershipConfiguration,
-  type NodeId,
-  SNAPSHOT_NAMESPACE,
-} from "@d-engine/core";
+import type { LogId, NodeId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { SNAPSHOT_NAMESPACE } from "../../../../raft/ports/state-machine.ts";
+import { encodeConfigurationRecord } from "../../../../wire/codec/configuration-record.ts";
+import { encodeSnapshotMeta } from "../../../../wire/codec/snapshot-meta.ts";
+import { encodeSnapshotRecords } from "../../../../wire/codec/snapshot-records.ts";
 
 interface SnapshotOrigin {
   readonly authorId: NodeId;

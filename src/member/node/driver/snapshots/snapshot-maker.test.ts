@@ -1,12 +1,15 @@
-import { EngineError, type LogIndex, type SnapshotLabel } from "@d-engine/core";
-import { KvStateMachine, type WriteOutcome } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { put } from "../testing/commands.js";
-import type { SnapshotOperation } from "../testing/manual-snapshots.js";
-import { follow, outcomeOf, resolved, settled } from "../testing/outcome.js";
-import { fill, stateFromEntries, stateInSnapshot } from "../testing/snapshot-state.js";
-import { startKvNode, startLeader } from "../testing/start-kv-node.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import type { WriteOutcome } from "../../../../store/kv/write-outcome.ts";
+import { put } from "../testing/commands.ts";
+import type { SnapshotOperation } from "../testing/manual-snapshots.ts";
+import { follow, outcomeOf, resolved, settled } from "../testing/outcome.ts";
+import { fill, stateFromEntries, stateInSnapshot } from "../testing/snapshot-state.ts";
+import { startKvNode, startLeader } from "../testing/start-kv-node.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
 
 /** Retains the whole log so that a test can compare against it. */
 const keepLog = { logTailBytes: 2 ** 40 };

@@ -1,23 +1,20 @@
-import type { Logger, LogIndex } from "@d-engine/core";
-import {
-  type Clock,
-  EngineError,
-  isEngineError,
-  type NodeId,
-  type RaftNode,
-  type SnapshotLabel,
-  type SnapshotStore,
-  type StateMachine,
-} from "@d-engine/core";
-import type { AppliedConfiguration } from "../membership/applied-configuration.js";
-import type { Counters } from "../metrics/metrics.js";
-import type { DriverObserver } from "../observer.js";
-import { Cooldown } from "./cooldown.js";
-import { Deferred } from "./deferred.js";
-import { FrozenSnapshot } from "./frozen-snapshot.js";
-import type { LogBudget } from "./log-budget.js";
-import { Pacer } from "./pacer.js";
-import type { TransferSpace } from "./transfer-space.js";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import type { StateMachine } from "../../../../raft/ports/state-machine.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import type { DriverObserver } from "../observer.ts";
+import { Cooldown } from "./cooldown.ts";
+import { Deferred } from "./deferred.ts";
+import { FrozenSnapshot } from "./frozen-snapshot.ts";
+import type { LogBudget } from "./log-budget.ts";
+import { Pacer } from "./pacer.ts";
+import type { TransferSpace } from "./transfer-space.ts";
 
 export interface SnapshotMakerSetup {
   readonly authorId: NodeId;

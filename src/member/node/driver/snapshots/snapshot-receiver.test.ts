@@ -1,20 +1,15 @@
-import {
-  EngineError,
-  type InputEvent,
-  type InstallSnapshot,
-  type LogIndex,
-  type NodeId,
-  type RaftNode,
-  type RequestId,
-  type Term,
-} from "@d-engine/core";
-import { tableCrc32 } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
-import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics/metrics.js";
-import { ManualSnapshots } from "../testing/manual-snapshots.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { SnapshotReceiver } from "./snapshot-receiver.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex, NodeId, RequestId, Term } from "../../../../base/ids.ts";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import type { InstallSnapshot } from "../../../../raft/message.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { tableCrc32 } from "../../../../store/storage/crc32.ts";
+import { Counters } from "../metrics/metrics.ts";
+import { ManualSnapshots } from "../testing/manual-snapshots.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
 /** The message term and snapshot index of two competing snapshots. */
 interface Case {

@@ -1,18 +1,14 @@
-import type {
-  InputEvent,
-  InstallSnapshot,
-  NodeId,
-  RaftNode,
-  Reply,
-  RequestId,
-} from "@d-engine/core";
-import { isWellFormed } from "./chunk-window.js";
-import { Cooldown } from "./cooldown.js";
+import type { NodeId, RequestId } from "../../../../base/ids.ts";
+import type { InputEvent, Reply } from "../../../../raft/effects.ts";
+import type { InstallSnapshot } from "../../../../raft/message.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { isWellFormed } from "./chunk-window.ts";
+import { Cooldown } from "./cooldown.ts";
 import {
   type BuiltSnapshot,
   IncomingSnapshot,
   type IncomingSnapshotSetup,
-} from "./incoming-snapshot.js";
+} from "./incoming-snapshot.ts";
 
 export interface SnapshotReceiverSetup extends IncomingSnapshotSetup {
   readonly node: RaftNode;

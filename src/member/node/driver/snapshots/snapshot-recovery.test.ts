@@ -1,12 +1,14 @@
-import type { MembershipChange, NodeId, RecoveryProgress } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
 import { describe, expect, it } from "vitest";
-import { recover } from "../recovery/recovery.js";
-import type { ManualStorage } from "../testing/manual-storage.js";
-import { follow, type PromiseState, resolved } from "../testing/outcome.js";
-import { fill } from "../testing/snapshot-state.js";
-import { startLeader } from "../testing/start-kv-node.js";
-import type { VirtualClock } from "../testing/virtual-clock.js";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { MembershipChange } from "../../../../raft/entry.ts";
+import type { RecoveryProgress } from "../../../../raft/ports/storage-engine.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import { recover } from "../recovery/recovery.ts";
+import type { ManualStorage } from "../testing/manual-storage.ts";
+import { follow, type PromiseState, resolved } from "../testing/outcome.ts";
+import { fill } from "../testing/snapshot-state.ts";
+import { startLeader } from "../testing/start-kv-node.ts";
+import type { VirtualClock } from "../testing/virtual-clock.ts";
 
 const addFour: MembershipChange = {
   kind: "addNode",

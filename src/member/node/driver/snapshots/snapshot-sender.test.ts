@@ -1,22 +1,17 @@
-import {
-  type Envelope,
-  type InputEvent,
-  LOG_ORIGIN,
-  type LogIndex,
-  type NodeId,
-  type RaftNode,
-  type ReplicationState,
-  type Term,
-  TokenBucket,
-} from "@d-engine/core";
-import { tableCrc32 } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
-import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { Counters } from "../metrics/metrics.js";
-import { DRIVER_DEFAULTS } from "../options.js";
-import { ManualSnapshots } from "../testing/manual-snapshots.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { SnapshotSender } from "./snapshot-sender.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../../base/ids.ts";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import { TokenBucket } from "../../../../base/timing/token-bucket.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import type { Envelope } from "../../../../raft/message.ts";
+import type { ReplicationState } from "../../../../raft/progress/progress.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { tableCrc32 } from "../../../../store/storage/crc32.ts";
+import { Counters } from "../metrics/metrics.ts";
+import { DRIVER_DEFAULTS } from "../options.ts";
+import { ManualSnapshots } from "../testing/manual-snapshots.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { SnapshotSender } from "./snapshot-sender.ts";
 
 const [two, three, four] = [2, 3, 4] as NodeId[] as [NodeId, NodeId, NodeId];
 const lastIncluded = { term: 1 as Term, index: 9 as LogIndex };

@@ -1,16 +1,10 @@
-import type {
-  InputEvent,
-  InstallSnapshotResponse,
-  LogId,
-  LogIndex,
-  NodeId,
-  RaftNode,
-  SnapshotLabel,
-  Term,
-  Timer,
-} from "@d-engine/core";
-import { Cooldown } from "./cooldown.js";
-import { OutgoingSnapshot, type OutgoingSnapshotSetup, type Sent } from "./outgoing-snapshot.js";
+import type { LogId, LogIndex, NodeId, Term } from "../../../../base/ids.ts";
+import type { Timer } from "../../../../base/ports/clock.ts";
+import type { InputEvent } from "../../../../raft/effects.ts";
+import type { InstallSnapshotResponse, SnapshotLabel } from "../../../../raft/message.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { Cooldown } from "./cooldown.ts";
+import { OutgoingSnapshot, type OutgoingSnapshotSetup, type Sent } from "./outgoing-snapshot.ts";
 
 export interface SnapshotSenderSetup extends OutgoingSnapshotSetup {
   readonly node: RaftNode;

@@ -1,11 +1,13 @@
-import type { MembershipChange, Message, NodeId } from "@d-engine/core";
-import { tableCrc32 } from "@d-engine/storage";
 import { describe, expect, it } from "vitest";
-import { text, utf8 } from "../testing/commands.js";
-import { follow } from "../testing/outcome.js";
-import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.js";
-import { fill } from "../testing/snapshot-state.js";
-import type { Delivery } from "../testing/virtual-network.js";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { MembershipChange } from "../../../../raft/entry.ts";
+import type { Message } from "../../../../raft/message.ts";
+import { tableCrc32 } from "../../../../store/storage/crc32.ts";
+import { text, utf8 } from "../testing/commands.ts";
+import { follow } from "../testing/outcome.ts";
+import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.ts";
+import { fill } from "../testing/snapshot-state.ts";
+import type { Delivery } from "../testing/virtual-network.ts";
 
 const isTransfer = ({ kind }: Message) =>
   kind === "installSnapshot" || kind === "installSnapshotResponse";

@@ -1,46 +1,38 @@
-import {
-  assertNever,
-  type Clock,
-  EngineError,
-  type Entry,
-  type InputEvent,
-  isEngineError,
-  type Logger,
-  type LogIndex,
-  type LogStore,
-  type NodeId,
-  type RaftNode,
-  type Random,
-  type RecoveryProgress,
-  type Reply,
-  type RequestId,
-  type SnapshotFile,
-  type SnapshotLabel,
-  type SnapshotStore,
-  type SnapshotWork,
-  type StateMachine,
-  TokenBucket,
-  type Transport,
-} from "@d-engine/core";
-import type { PageStore } from "@d-engine/core/internal";
-import { Checkpoints } from "../checkpoints/checkpoints.js";
-import { Spiller } from "../checkpoints/flush-pages.js";
-import type { LogTap } from "../log-tap.js";
-import type { AppliedConfiguration } from "../membership/applied-configuration.js";
-import type { Counters, DriverMetrics } from "../metrics/metrics.js";
-import type { DriverObserver } from "../observer.js";
-import type { ResolvedDriverOptions } from "../options.js";
-import { FrozenSnapshot } from "./frozen-snapshot.js";
-import type { BuiltSnapshot } from "./incoming-snapshot.js";
-import { LogBudget } from "./log-budget.js";
-import { type LogKeptFor, LogPurger } from "./log-purger.js";
-import type { Applied } from "./replay-cost.js";
-import { closing, SnapshotMaker, type SnapshotSource } from "./snapshot-maker.js";
-import { SnapshotReceiver } from "./snapshot-receiver.js";
-import { SnapshotSender } from "./snapshot-sender.js";
-import { SpaceReleaser } from "./space-releaser.js";
-import { TransferSpace } from "./transfer-space.js";
-import { VirtualSnapshot } from "./virtual-snapshot.js";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { LogIndex, NodeId, RequestId } from "../../../../base/ids.ts";
+import { assertNever } from "../../../../base/invariant.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { Random } from "../../../../base/ports/random.ts";
+import { TokenBucket } from "../../../../base/timing/token-bucket.ts";
+import type { InputEvent, Reply, SnapshotWork } from "../../../../raft/effects.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { PageStore } from "../../../../raft/ports/page-store.ts";
+import type { SnapshotFile, SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import type { StateMachine } from "../../../../raft/ports/state-machine.ts";
+import type { RecoveryProgress } from "../../../../raft/ports/storage-engine.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import { Checkpoints } from "../checkpoints/checkpoints.ts";
+import { Spiller } from "../checkpoints/flush-pages.ts";
+import type { LogTap } from "../log-tap.ts";
+import type { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import type { Counters, DriverMetrics } from "../metrics/metrics.ts";
+import type { DriverObserver } from "../observer.ts";
+import type { ResolvedDriverOptions } from "../options.ts";
+import { FrozenSnapshot } from "./frozen-snapshot.ts";
+import type { BuiltSnapshot } from "./incoming-snapshot.ts";
+import { LogBudget } from "./log-budget.ts";
+import { type LogKeptFor, LogPurger } from "./log-purger.ts";
+import type { Applied } from "./replay-cost.ts";
+import { closing, SnapshotMaker, type SnapshotSource } from "./snapshot-maker.ts";
+import { SnapshotReceiver } from "./snapshot-receiver.ts";
+import { SnapshotSender } from "./snapshot-sender.ts";
+import { SpaceReleaser } from "./space-releaser.ts";
+import { TransferSpace } from "./transfer-space.ts";
+import { VirtualSnapshot } from "./virtual-snapshot.ts";
 
 export interface SnapshotsSetup {
   readonly self: NodeId;

@@ -1,8 +1,10 @@
-import type { LogIndex, LogStore, SnapshotStore } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { silentLogger } from "../../../../core/src/ports/logger.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { SpaceReleaser } from "./space-releaser.js";
+import type { LogIndex } from "../../../../base/ids.ts";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { SpaceReleaser } from "./space-releaser.ts";
 
 function setUp() {
   const clock = new VirtualClock();

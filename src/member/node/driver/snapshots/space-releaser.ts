@@ -1,16 +1,14 @@
-import {
-  type Clock,
-  EngineError,
-  type Logger,
-  type LogStore,
-  type SnapshotLabel,
-  type SnapshotStore,
-  sleep,
-} from "@d-engine/core";
-import type { Checkpoints } from "../checkpoints/checkpoints.js";
-import type { LogTap } from "../log-tap.js";
-import type { LogKeptFor, LogPurger } from "./log-purger.js";
-import type { SnapshotMaker } from "./snapshot-maker.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import { sleep } from "../../../../base/timing/sleep.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { SnapshotStore } from "../../../../raft/ports/snapshot-store.ts";
+import type { Checkpoints } from "../checkpoints/checkpoints.ts";
+import type { LogTap } from "../log-tap.ts";
+import type { LogKeptFor, LogPurger } from "./log-purger.ts";
+import type { SnapshotMaker } from "./snapshot-maker.ts";
 
 export interface SpaceReleaserSetup {
   readonly log: LogStore;

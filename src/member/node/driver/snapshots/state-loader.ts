@@ -1,17 +1,19 @@
-import { CodecError, decodeConfigurationRecord, SnapshotDecoder } from "@d-engine/codec";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { countWork } from "../../../../base/work.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { SnapshotFile } from "../../../../raft/ports/snapshot-store.ts";
 import {
-  type Clock,
-  countWork,
-  EngineError,
-  type MembershipConfiguration,
   SNAPSHOT_NAMESPACE,
-  type SnapshotFile,
-  type SnapshotLabel,
   type SnapshotRecord,
   type StateRestoration,
-} from "@d-engine/core";
-import type { Spiller } from "../checkpoints/flush-pages.js";
-import { Pacer } from "./pacer.js";
+} from "../../../../raft/ports/state-machine.ts";
+import { CodecError } from "../../../../wire/codec/codec-error.ts";
+import { decodeConfigurationRecord } from "../../../../wire/codec/configuration-record.ts";
+import { SnapshotDecoder } from "../../../../wire/codec/snapshot-decoder.ts";
+import type { Spiller } from "../checkpoints/flush-pages.ts";
+import { Pacer } from "./pacer.ts";
 
 export interface LoadSetup {
   readonly file: Pick<SnapshotFile, "pieces"> & {

@@ -1,6 +1,6 @@
-import { silentLogger } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { checkSpaceToReceive, TransferSpace } from "./transfer-space.js";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import { checkSpaceToReceive, TransferSpace } from "./transfer-space.ts";
 
 const MIB = 2 ** 20;
 

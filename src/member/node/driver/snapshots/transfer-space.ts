@@ -1,6 +1,9 @@
-import { EngineError, type Logger, type LogStore, type SnapshotLabel } from "@d-engine/core";
-import type { PagedState, PageStore } from "@d-engine/core/internal";
-import type { Counters } from "../metrics/metrics.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { PagedState, PageStore } from "../../../../raft/ports/page-store.ts";
+import type { Counters } from "../metrics/metrics.ts";
 
 /** A node's disk. Without a reserve, there is no limit. */
 export interface TransferDisk {

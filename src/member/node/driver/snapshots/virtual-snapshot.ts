@@ -1,17 +1,14 @@
-import {
-  invariant,
-  type Logger,
-  type LogIndex,
-  type SnapshotFile,
-  type SnapshotLabel,
-} from "@d-engine/core";
-import type { SnapshotHash } from "@d-engine/core/internal";
-import type { Counters } from "../metrics/metrics.js";
-import type { DriverObserver } from "../observer.js";
-import { Cooldown } from "./cooldown.js";
-import { FrozenSnapshot, type FrozenSnapshotSetup } from "./frozen-snapshot.js";
-import { Pacer } from "./pacer.js";
-import { closing, reportFailed, reportMade } from "./snapshot-maker.js";
+import type { LogIndex } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type { SnapshotFile, SnapshotHash } from "../../../../raft/ports/snapshot-store.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import type { DriverObserver } from "../observer.ts";
+import { Cooldown } from "./cooldown.ts";
+import { FrozenSnapshot, type FrozenSnapshotSetup } from "./frozen-snapshot.ts";
+import { Pacer } from "./pacer.ts";
+import { closing, reportFailed, reportMade } from "./snapshot-maker.ts";
 
 export interface VirtualSnapshotSetup extends FrozenSnapshotSetup {
   readonly newHash: () => SnapshotHash;

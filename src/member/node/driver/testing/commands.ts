@@ -1,4 +1,6 @@
-import { encodeCompareAndSwap, encodePut, Slab } from "@d-engine/codec";
+import { encodePut } from "../../../../wire/codec/put-command.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { encodeCompareAndSwap } from "../../../../wire/codec/write-command-encoder.ts";
 
 const slab = new Slab();
 

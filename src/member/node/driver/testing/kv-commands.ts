@@ -1,6 +1,9 @@
-import { encodeKvWrite, encodePut, type KvCommand, Slab } from "@d-engine/codec";
-import { text, utf8 } from "./commands.js";
-import type { RunningKvNode } from "./start-kv-node.js";
+import type { KvCommand } from "../../../../wire/codec/kv-command.ts";
+import { encodePut } from "../../../../wire/codec/put-command.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { encodeKvWrite } from "../../../../wire/codec/write-marks.ts";
+import { text, utf8 } from "./commands.ts";
+import type { RunningKvNode } from "./start-kv-node.ts";
 
 const slab = new Slab();
 

@@ -1,13 +1,13 @@
 import { crc32 } from "node:zlib";
-import {
-  type Clock,
-  EngineError,
-  type LogId,
-  type SnapshotFile,
-  type SnapshotLabel,
-  type SnapshotStore,
-  type SnapshotWriter,
-} from "@d-engine/core";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type {
+  SnapshotFile,
+  SnapshotStore,
+  SnapshotWriter,
+} from "../../../../raft/ports/snapshot-store.ts";
 
 /** The persisted snapshots that a node finds after a restart. */
 export interface SnapshotDisk {

@@ -1,24 +1,22 @@
-import {
-  type BatchId,
-  type Clock,
-  EngineError,
-  type Entry,
-  entryBytes,
-  type HardState,
-  invariant,
-  LOG_ORIGIN,
-  type LogId,
-  type LogIndex,
-  type LogStore,
-  type LogStoreListener,
-  type LogWrite,
-  type NodeIdentity,
-  type OpenedStorage,
-  type OpenStorageOptions,
-  type RecoveredLog,
-  type StorageEngine,
-} from "@d-engine/core";
-import { ManualSnapshots, type SnapshotDisk } from "./manual-snapshots.js";
+import { EngineError } from "../../../../base/errors.ts";
+import { type BatchId, LOG_ORIGIN, type LogId, type LogIndex } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { HardState } from "../../../../raft/effects.ts";
+import { type Entry, entryBytes } from "../../../../raft/entry.ts";
+import type {
+  LogStore,
+  LogStoreListener,
+  LogWrite,
+  RecoveredLog,
+} from "../../../../raft/ports/log-store.ts";
+import type {
+  NodeIdentity,
+  OpenedStorage,
+  OpenStorageOptions,
+  StorageEngine,
+} from "../../../../raft/ports/storage-engine.ts";
+import { ManualSnapshots, type SnapshotDisk } from "./manual-snapshots.ts";
 
 /** The persisted state that a node finds after a restart. */
 interface Disk {

@@ -1,5 +1,5 @@
-import { EngineError, type EngineErrorCode, type Outcome } from "@d-engine/core";
-import type { VirtualClock } from "./virtual-clock.js";
+import { EngineError, type EngineErrorCode, type Outcome } from "../../../../base/errors.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
 
 /** The current state of a promise, which a test can inspect without awaiting it. */
 export type PromiseState<T> =

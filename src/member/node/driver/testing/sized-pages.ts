@@ -1,6 +1,7 @@
 import { crc32 } from "node:zlib";
-import { EngineError, type LogId } from "@d-engine/core";
-import type { PageFileWriter, PageStore } from "@d-engine/core/internal";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogId } from "../../../../base/ids.ts";
+import type { PageFileWriter, PageStore } from "../../../../raft/ports/page-store.ts";
 
 /** Page files in memory, on a disk of limited size. Roots take no space, and cannot be read. */
 export class SizedPages implements PageStore {

@@ -1,11 +1,13 @@
-import type { Clock, NodeId, Transport } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import type { DriverOptions } from "../options.js";
-import { ManualStorage } from "./manual-storage.js";
-import { fill } from "./snapshot-state.js";
-import { type KvNodeParts, type RunningKvNode, startKvNode } from "./start-kv-node.js";
-import { VirtualClock } from "./virtual-clock.js";
-import { VirtualNetwork } from "./virtual-network.js";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import type { DriverOptions } from "../options.ts";
+import { ManualStorage } from "./manual-storage.ts";
+import { fill } from "./snapshot-state.ts";
+import { type KvNodeParts, type RunningKvNode, startKvNode } from "./start-kv-node.ts";
+import { VirtualClock } from "./virtual-clock.ts";
+import { VirtualNetwork } from "./virtual-network.ts";
 
 const voters = ["a:1", "b:2", "c:3"];
 

@@ -1,13 +1,14 @@
-import type { Entry, SnapshotLabel } from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import { applyEntry } from "../apply-pipeline.js";
-import { AppliedConfiguration } from "../membership/applied-configuration.js";
-import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.js";
-import { put } from "./commands.js";
-import type { ManualStorage } from "./manual-storage.js";
-import { follow } from "./outcome.js";
-import type { RunningKvNode } from "./start-kv-node.js";
-import type { VirtualClock } from "./virtual-clock.js";
+import type { Entry } from "../../../../raft/entry.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import { applyEntry } from "../apply-pipeline.ts";
+import { AppliedConfiguration } from "../membership/applied-configuration.ts";
+import { loadNewestSnapshot } from "../snapshots/load-newest-snapshot.ts";
+import { put } from "./commands.ts";
+import type { ManualStorage } from "./manual-storage.ts";
+import { follow } from "./outcome.ts";
+import type { RunningKvNode } from "./start-kv-node.ts";
+import type { VirtualClock } from "./virtual-clock.ts";
 
 /** Loads the state from the newest snapshot of a closed or crashed storage. */
 export async function stateInSnapshot(storage: ManualStorage, clock: VirtualClock) {

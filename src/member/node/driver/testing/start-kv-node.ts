@@ -1,26 +1,22 @@
 import { crc32 } from "node:zlib";
-import {
-  type Clock,
-  LOG_ORIGIN,
-  type LogIndex,
-  type NodeId,
-  resolveRaftOptions,
-  type Transport,
-} from "@d-engine/core";
-import { KvStateMachine } from "@d-engine/kv";
-import type { Logger } from "../../../../core/src/ports/logger.js";
-import { KvNode } from "../../kv-node/kv-node.js";
-import { kvStamps } from "../../kv-node/kv-stamps.js";
-import { SystemStateMachine } from "../../members/system-state-machine.js";
-import { Driver } from "../driver.js";
-import { AlarmLog } from "../membership/alarm-log.js";
-import { NullTransport } from "../null-transport.js";
-import type { DriverObserver } from "../observer.js";
-import { DRIVER_DEFAULTS, type DriverOptions } from "../options.js";
-import { LeaseFeed } from "../reads/lease-feed.js";
-import { ManualStorage } from "./manual-storage.js";
-import { VirtualClock } from "./virtual-clock.js";
-import { VirtualNetwork } from "./virtual-network.js";
+import { LOG_ORIGIN, type LogIndex, type NodeId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import { resolveRaftOptions } from "../../../../raft/options.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
+import { KvStateMachine } from "../../../../store/kv/kv-state-machine.ts";
+import { KvNode } from "../../kv-node/kv-node.ts";
+import { kvStamps } from "../../kv-node/kv-stamps.ts";
+import { SystemStateMachine } from "../../members/system-state-machine.ts";
+import { Driver } from "../driver.ts";
+import { AlarmLog } from "../membership/alarm-log.ts";
+import { NullTransport } from "../null-transport.ts";
+import type { DriverObserver } from "../observer.ts";
+import { DRIVER_DEFAULTS, type DriverOptions } from "../options.ts";
+import { LeaseFeed } from "../reads/lease-feed.ts";
+import { ManualStorage } from "./manual-storage.ts";
+import { VirtualClock } from "./virtual-clock.ts";
+import { VirtualNetwork } from "./virtual-network.ts";
 
 export interface KvNodeParts {
   readonly clock?: VirtualClock;

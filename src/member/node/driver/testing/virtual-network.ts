@@ -1,4 +1,7 @@
-import type { Clock, Message, NodeId, Transport, TransportListener } from "@d-engine/core";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Message } from "../../../../raft/message.ts";
+import type { Transport, TransportListener } from "../../../../raft/ports/transport.ts";
 
 export interface Delivery {
   readonly message: Message;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { put } from "../testing/commands.js";
-import { ManualStorage } from "../testing/manual-storage.js";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { startLeader } from "../testing/start-kv-node.js";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import type { Admission } from "./admission-control.js";
+import { put } from "../testing/commands.ts";
+import { ManualStorage } from "../testing/manual-storage.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { startLeader } from "../testing/start-kv-node.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import type { Admission } from "./admission-control.ts";
 
 const succeeded = (outcome: { readonly succeeded: boolean }): boolean => outcome.succeeded;
 

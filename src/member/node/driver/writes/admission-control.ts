@@ -1,9 +1,10 @@
-import { EngineError, type LogStore } from "@d-engine/core";
-import { diskFull, rateLimited } from "../driver-errors.js";
-import type { Counters } from "../metrics/metrics.js";
-import type { DriverOptions } from "../options.js";
-import type { Gauge } from "../waiter.js";
-import type { CommandLimit } from "./command-size.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import { diskFull, rateLimited } from "../driver-errors.ts";
+import type { Counters } from "../metrics/metrics.ts";
+import type { DriverOptions } from "../options.ts";
+import type { Gauge } from "../waiter.ts";
+import type { CommandLimit } from "./command-size.ts";
 
 /**
  * Selects the limits that apply to a proposal. `normal`: all of them. `renewal`: all except disk

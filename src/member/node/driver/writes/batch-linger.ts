@@ -1,6 +1,7 @@
-import type { Clock, RaftNode, Timer } from "@d-engine/core";
-import type { Latencies } from "../metrics/latencies.js";
-import { isWorthBatching } from "./proposal-pace.js";
+import type { Clock, Timer } from "../../../../base/ports/clock.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { Latencies } from "../metrics/latencies.ts";
+import { isWorthBatching } from "./proposal-pace.ts";
 
 export interface BatchLingerSetup {
   readonly node: RaftNode;

@@ -1,7 +1,7 @@
-import type { Entry } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../testing/virtual-clock.js";
-import { CommandPool, type CommandPoolSetup } from "./command-pool.js";
+import type { Entry } from "../../../../raft/entry.ts";
+import { VirtualClock } from "../testing/virtual-clock.ts";
+import { CommandPool, type CommandPoolSetup } from "./command-pool.ts";
 
 const mebibyte = 2 ** 20;
 

@@ -1,5 +1,13 @@
-import { type CommandLender, LENT_BYTES_MIN, newLentMemory } from "@d-engine/codec/internal";
-import type { Clock, Entry, LogIndex, LogStore, RaftNode } from "@d-engine/core";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import type { LogStore } from "../../../../raft/ports/log-store.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import {
+  type CommandLender,
+  LENT_BYTES_MIN,
+  newLentMemory,
+} from "../../../../wire/codec/lent-commands.ts";
 
 export interface CommandPoolSetup {
   readonly node: Pick<RaftNode, "leadsAlone" | "configuration" | "cachedFrom">;

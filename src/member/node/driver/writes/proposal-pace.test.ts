@@ -1,8 +1,8 @@
-import type { NodeId } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { put, utf8 } from "../testing/commands.js";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { startCluster } from "../testing/start-kv-node.js";
+import type { NodeId } from "../../../../base/ids.ts";
+import { put, utf8 } from "../testing/commands.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { startCluster } from "../testing/start-kv-node.ts";
 
 /** Starts three warmed-up nodes with 4 ms disk writes and a network latency of `delayMs`. */
 async function busyCluster(delayMs: number) {

@@ -1,5 +1,5 @@
-import type { RaftNode } from "@d-engine/core";
-import type { Latencies } from "../metrics/latencies.js";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { Latencies } from "../metrics/latencies.ts";
 
 /** With fewer calls in flight than this, each caller would notice a batching delay. */
 const busyCalls = 8;

@@ -1,14 +1,9 @@
-import {
-  type Entry,
-  InvariantViolation,
-  type LogIndex,
-  NOOP,
-  type RequestId,
-  type Term,
-} from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { follow, outcomeOf } from "../testing/outcome.js";
-import { ProposalQueue } from "./proposal-queue.js";
+import type { LogIndex, RequestId, Term } from "../../../../base/ids.ts";
+import { InvariantViolation } from "../../../../base/invariant.ts";
+import { type Entry, NOOP } from "../../../../raft/entry.ts";
+import { follow, outcomeOf } from "../testing/outcome.ts";
+import { ProposalQueue } from "./proposal-queue.ts";
 
 const limits = { entriesMax: 100, bytesMax: 1_000 };
 const idleTimer = { nowMs: () => 0, ended: () => undefined };

@@ -1,16 +1,12 @@
-import type { CancelSignal } from "@d-engine/core";
-import {
-  EngineError,
-  type Entry,
-  invariant,
-  type LogIndex,
-  type RequestId,
-  type Term,
-} from "@d-engine/core";
-import { Fifo } from "../fifo.js";
-import type { WaitTimer } from "../metrics/latencies.js";
-import type { DriverMetrics } from "../metrics/metrics.js";
-import { expireWaiters, Gauge, Waiter } from "../waiter.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogIndex, RequestId, Term } from "../../../../base/ids.ts";
+import { invariant } from "../../../../base/invariant.ts";
+import type { CancelSignal } from "../../../../base/ports/cancel-signal.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import { Fifo } from "../fifo.ts";
+import type { WaitTimer } from "../metrics/latencies.ts";
+import type { DriverMetrics } from "../metrics/metrics.ts";
+import { expireWaiters, Gauge, Waiter } from "../waiter.ts";
 
 /** The commands of one `propose` input, and a waiter for each. */
 export interface ProposalBatch<Result> {

@@ -1,5 +1,6 @@
-import type { RaftNode, StateMachine } from "@d-engine/core";
-import type { ProposalQueue } from "./proposal-queue.js";
+import type { StateMachine } from "../../../../raft/ports/state-machine.ts";
+import type { RaftNode } from "../../../../raft/raft-node.ts";
+import type { ProposalQueue } from "./proposal-queue.ts";
 
 interface Progress {
   readonly node: Pick<RaftNode, "term" | "isLeader" | "commitIndex">;

@@ -1,5 +1,5 @@
-import type { ExpireCommand, LeaseDeadline } from "@d-engine/codec";
-import type { MaintenanceCommand, TimedStore } from "../timed-store.js";
+import type { ExpireCommand, LeaseDeadline } from "../../../../wire/codec/kv-command.ts";
+import type { MaintenanceCommand, TimedStore } from "../timed-store.ts";
 
 const leasesPerCommand = 256;
 

@@ -1,22 +1,17 @@
-import type { Verification, VerifiedMember } from "@d-engine/client";
-import {
-  abortable,
-  Backoff,
-  type CancelSignal,
-  type Clock,
-  EngineError,
-  isEngineError,
-  type Logger,
-  type LogIndex,
-  type Member,
-  type NodeId,
-  type StateSnapshot,
-  sleep,
-} from "@d-engine/core";
-import { encodeSystemCommand } from "../../driver/membership/system-command.js";
-import type { Greeting } from "../introduction.js";
-import type { DivergenceMonitor } from "./divergence-monitor.js";
-import { type StateHash, StateHasher } from "./state-hasher.js";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { LogIndex, NodeId } from "../../../../base/ids.ts";
+import type { CancelSignal } from "../../../../base/ports/cancel-signal.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import { Backoff } from "../../../../base/timing/backoff.ts";
+import { abortable, sleep } from "../../../../base/timing/sleep.ts";
+import type { Verification, VerifiedMember } from "../../../../client/api/admin/cluster-admin.ts";
+import type { Member } from "../../../../raft/membership/configuration.ts";
+import type { StateSnapshot } from "../../../../raft/ports/state-machine.ts";
+import { encodeSystemCommand } from "../../driver/membership/system-command.ts";
+import type { Greeting } from "../introduction.ts";
+import type { DivergenceMonitor } from "./divergence-monitor.ts";
+import { type StateHash, StateHasher } from "./state-hasher.ts";
 
 export interface DataChecksSetup {
   readonly self: NodeId;

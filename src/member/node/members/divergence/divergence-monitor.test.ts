@@ -1,17 +1,12 @@
-import {
-  LOG_ORIGIN,
-  type LogIndex,
-  type NodeStatus,
-  nodeId,
-  silentLogger,
-  type Term,
-} from "@d-engine/core";
-import { fromBinary, peer } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { FEATURE_LEVEL } from "../../kv-node/feature-gate.js";
-import { encodeGreetRequest, type Introduction, introductionOf } from "../introduction.js";
-import { DivergenceMonitor } from "./divergence-monitor.js";
-import { parseSummary } from "./log-summary.js";
+import { LOG_ORIGIN, type LogIndex, nodeId, type Term } from "../../../../base/ids.ts";
+import { silentLogger } from "../../../../base/ports/logger.ts";
+import type { NodeStatus } from "../../../../raft/entry.ts";
+import { fromBinary, peer } from "../../../../wire/proto/index.ts";
+import { FEATURE_LEVEL } from "../../kv-node/feature-gate.ts";
+import { encodeGreetRequest, type Introduction, introductionOf } from "../introduction.ts";
+import { DivergenceMonitor } from "./divergence-monitor.ts";
+import { parseSummary } from "./log-summary.ts";
 
 type Report = Pick<Introduction, "featureLevel" | "log" | "stateHash">;
 

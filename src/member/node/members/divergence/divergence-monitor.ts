@@ -1,17 +1,13 @@
-import type { DivergenceReport } from "@d-engine/client";
-import {
-  allVoters,
-  EngineError,
-  type Logger,
-  type MembershipConfiguration,
-  type NodeId,
-  quorumVote,
-  voterSetsOf,
-} from "@d-engine/core";
-import { FEATURE_LEVEL } from "../../kv-node/feature-gate.js";
-import { conflictingTerm, type LogSummary } from "./log-summary.js";
-import type { StateHash } from "./state-hasher.js";
-import { judge, type Verdict } from "./verdict.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { NodeId } from "../../../../base/ids.ts";
+import type { Logger } from "../../../../base/ports/logger.ts";
+import type { DivergenceReport } from "../../../../client/api/admin/cluster-admin.ts";
+import type { MembershipConfiguration } from "../../../../raft/membership/configuration.ts";
+import { allVoters, quorumVote, voterSetsOf } from "../../../../raft/quorum/voter-sets.ts";
+import { FEATURE_LEVEL } from "../../kv-node/feature-gate.ts";
+import { conflictingTerm, type LogSummary } from "./log-summary.ts";
+import type { StateHash } from "./state-hasher.ts";
+import { judge, type Verdict } from "./verdict.ts";
 
 /** The facts that a member reports about its data. Older versions report none. */
 export interface DataReport {

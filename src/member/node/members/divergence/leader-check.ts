@@ -1,5 +1,6 @@
-import type { Message, NodeId, Term } from "@d-engine/core";
-import { coversTerm, type LogSummary } from "./log-summary.js";
+import type { NodeId, Term } from "../../../../base/ids.ts";
+import type { Message } from "../../../../raft/message.ts";
+import { coversTerm, type LogSummary } from "./log-summary.ts";
 
 export interface LeaderCheckSetup {
   readonly ownLog: () => LogSummary;

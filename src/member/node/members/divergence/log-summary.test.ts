@@ -1,6 +1,6 @@
-import type { Term } from "@d-engine/core";
 import { describe, expect, it } from "vitest";
-import { conflictingTerm, coversTerm, formatSummary, parseSummary } from "./log-summary.js";
+import type { Term } from "../../../../base/ids.ts";
+import { conflictingTerm, coversTerm, formatSummary, parseSummary } from "./log-summary.ts";
 
 const summary = (text: string) => parseSummary(text)!;
 

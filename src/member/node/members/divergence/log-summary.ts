@@ -1,4 +1,4 @@
-import type { LogId, LogIndex, Term } from "@d-engine/core";
+import type { LogId, LogIndex, Term } from "../../../../base/ids.ts";
 
 /** Identifies the leader that wrote a term's entries. `index` is the position of its noop. */
 export interface TermMarker extends LogId {

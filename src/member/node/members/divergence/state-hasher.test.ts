@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { StateHasher } from "./state-hasher.js";
+import { StateHasher } from "./state-hasher.ts";
 
 const pieces = 1_000;
 

@@ -1,6 +1,9 @@
-import { type Clock, countWork, type LogIndex, type StateSnapshot } from "@d-engine/core";
-import { FairShare } from "../../driver/snapshots/fair-share.js";
-import { FEATURE_LEVEL } from "../../kv-node/feature-gate.js";
+import type { LogIndex } from "../../../../base/ids.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { countWork } from "../../../../base/work.ts";
+import type { StateSnapshot } from "../../../../raft/ports/state-machine.ts";
+import { FairShare } from "../../driver/snapshots/fair-share.ts";
+import { FEATURE_LEVEL } from "../../kv-node/feature-gate.ts";
 
 /** The hash of a member's state as of one log entry. */
 export interface StateHash {

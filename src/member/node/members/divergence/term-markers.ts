@@ -1,17 +1,20 @@
-import type { Entry, LogId, LogIndex, Random, StartRecords, Term } from "@d-engine/core";
+import type { LogId, LogIndex, Term } from "../../../../base/ids.ts";
+import type { Random } from "../../../../base/ports/random.ts";
+import type { Entry } from "../../../../raft/entry.ts";
+import type { StartRecords } from "../../../../raft/ports/storage-engine.ts";
 import {
   decodeSystemCommand,
   encodeSystemCommand,
   isSystemCommand,
   type RaiseLevel,
-} from "../../driver/membership/system-command.js";
+} from "../../driver/membership/system-command.ts";
 import {
   formatMarkers,
   type LogSummary,
   MARKERS_MAX,
   parseMarkers,
   type TermMarker,
-} from "./log-summary.js";
+} from "./log-summary.ts";
 
 /** A running node's log. */
 export interface MarkedLog {

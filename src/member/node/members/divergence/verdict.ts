@@ -1,4 +1,4 @@
-import type { NodeId } from "@d-engine/core";
+import type { NodeId } from "../../../../base/ids.ts";
 
 /**
  * - `agreed`: no member is known to differ from this node.

@@ -1,18 +1,18 @@
-import {
-  type DecodedSessionResult,
-  decodeSessionResponse,
-  encodeSessionRequest,
-  type SessionOperation,
-  Slab,
-} from "@d-engine/codec";
-import { EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it, vi } from "vitest";
+import { MapNode, sharedState } from "../../../../../test/server/map-node.ts";
 import { field, filled } from "../../../../../tools/faults/costly-requests/shapes.mjs";
-import { MapNode, sharedState } from "../../../../server/test/map-node.js";
-import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import { STREAM_DEFAULTS } from "../limits.js";
-import { RecordedCall } from "../testing/recorded-call.js";
-import { serveOperations } from "./operation-stream.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type {
+  DecodedSessionResult,
+  SessionOperation,
+} from "../../../../wire/codec/session-message.ts";
+import { encodeSessionRequest } from "../../../../wire/codec/session-request-encoder.ts";
+import { decodeSessionResponse } from "../../../../wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { VirtualClock } from "../../driver/testing/virtual-clock.ts";
+import { STREAM_DEFAULTS } from "../limits.ts";
+import { RecordedCall } from "../testing/recorded-call.ts";
+import { serveOperations } from "./operation-stream.ts";
 
 class ReadingCall extends RecordedCall {
   readonly results: DecodedSessionResult[] = [];

@@ -1,6 +1,6 @@
-import { sessionNumberOf } from "@d-engine/client/internal";
-import type { SessionFailure } from "@d-engine/codec";
-import { ENGINE_ERRORS, EngineError, isEngineError } from "@d-engine/core";
+import { ENGINE_ERRORS, EngineError, isEngineError } from "../../../../base/errors.ts";
+import { sessionNumberOf } from "../../../../client/protocol/wire-errors.ts";
+import type { SessionFailure } from "../../../../wire/codec/session-message.ts";
 
 /**
  * Converts an error to an operation stream failure. As with `ClientResponse`, a write with an

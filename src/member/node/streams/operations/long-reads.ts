@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import { Fifo } from "../../driver/fifo.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { Fifo } from "../../driver/fifo.ts";
 
 /** The limit on decoded keys: about 1 MB of views, which fits in the young generation. */
 const decodedKeysMax = 8_192;

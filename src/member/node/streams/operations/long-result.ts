@@ -1,9 +1,8 @@
+import type { SessionResult, SessionScanEntry } from "../../../../wire/codec/session-message.ts";
 import {
-  type SessionResult,
-  type SessionScanEntry,
   sessionEntrySize,
   sessionValueSize,
-} from "@d-engine/codec";
+} from "../../../../wire/codec/session-response-encoder.ts";
 
 /** Maximum framing overhead of one part, in bytes. */
 const frameBytes = 64;

@@ -1,11 +1,11 @@
-import { encodeKvQuery } from "@d-engine/codec";
-import { asChannelPayload, asChannelResult } from "@d-engine/codec/internal";
 import { describe, expect, it } from "vitest";
-import { MapNode, sharedState } from "../../../../server/test/map-node.js";
-import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import { ANONYMOUS } from "../../kv-node/caller.js";
-import { STREAM_DEFAULTS } from "../limits.js";
-import { NodeOperations } from "./node-operations.js";
+import { MapNode, sharedState } from "../../../../../test/server/map-node.ts";
+import { asChannelPayload, asChannelResult } from "../../../../wire/codec/channel-query.ts";
+import { encodeKvQuery } from "../../../../wire/codec/kv-query-encoder.ts";
+import { VirtualClock } from "../../driver/testing/virtual-clock.ts";
+import { ANONYMOUS } from "../../kv-node/caller.ts";
+import { STREAM_DEFAULTS } from "../limits.ts";
+import { NodeOperations } from "./node-operations.ts";
 
 describe("NodeOperations", () => {
   it("runs at most sessionScansMax scans at a time, but eventually runs them all", async () => {

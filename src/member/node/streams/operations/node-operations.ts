@@ -1,33 +1,40 @@
+import { BusyMap } from "../../../../base/busy-map.ts";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { Cancellation } from "../../../../base/timing/cancellation.ts";
+import { isChannelQuery } from "../../../../wire/codec/channel-query.ts";
+import { isWaitingExchange } from "../../../../wire/codec/exchange-encoder.ts";
+import { encodeKvQueryResult } from "../../../../wire/codec/kv-query-result-encoder.ts";
+import { encodeCommandResult } from "../../../../wire/codec/kv-result-encoder.ts";
+import type {
+  DecodedSessionOperation,
+  SessionResult,
+} from "../../../../wire/codec/session-message.ts";
 import {
-  type DecodedSessionOperation,
   decodeLongRead,
-  encodeCommandResult,
-  encodeKvQueryResult,
   type SessionLongRead,
-  type SessionResult,
+} from "../../../../wire/codec/session-request-decoder.ts";
+import {
   sessionEntrySize,
   sessionValueSize,
-} from "@d-engine/codec";
-import { isChannelQuery, isWaitingExchange } from "@d-engine/codec/internal";
-import { Cancellation, type Clock, EngineError, isEngineError } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import { Fifo } from "../../driver/fifo.js";
-import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.js";
-import type { Caller } from "../../kv-node/caller.js";
+} from "../../../../wire/codec/session-response-encoder.ts";
+import { Fifo } from "../../driver/fifo.ts";
+import { AnswerBytes, queryAnswerBytes } from "../../kv-node/answer-bytes.ts";
+import type { Caller } from "../../kv-node/caller.ts";
 import type {
   LocalNode,
   QueryRequestOptions,
   ReadRequestOptions,
   WriteRequestOptions,
-} from "../../kv-node/local-node.js";
-import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.js";
-import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.js";
-import { REMOTE_WAIT_MS, type StreamLimits } from "../limits.js";
-import type { UnreadAnswers } from "../unread-answers.js";
-import { failureOf } from "./failure.js";
-import { LongReads } from "./long-reads.js";
-import { LongResult, type ResultList } from "./long-result.js";
-import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-throttle.js";
+} from "../../kv-node/local-node.ts";
+import { checkCaller, UNCHECKED_BYTES_MAX } from "../caller-first.ts";
+import { consistencyOf, queryOf, tooManyKeys } from "../decode-request.ts";
+import { REMOTE_WAIT_MS, type StreamLimits } from "../limits.ts";
+import type { UnreadAnswers } from "../unread-answers.ts";
+import { failureOf } from "./failure.ts";
+import { LongReads } from "./long-reads.ts";
+import { LongResult, type ResultList } from "./long-result.ts";
+import { type PendingRead, type ReadOperation, ReadThrottle } from "./read-throttle.ts";
 
 type Operation = Exclude<DecodedSessionOperation, { readonly kind: "cancel" }> | SessionLongRead;
 type Write = Extract<Operation, { readonly kind: "write" }>;

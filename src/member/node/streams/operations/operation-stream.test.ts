@@ -1,12 +1,15 @@
-import { decodeSessionResponse, encodeKvQuery, encodeSessionRequest, Slab } from "@d-engine/codec";
-import { workDone, workSince } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { MapNode, sharedState } from "../../../../server/test/map-node.js";
-import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import { STREAM_DEFAULTS } from "../limits.js";
-import { RecordedCall } from "../testing/recorded-call.js";
-import { UnreadAnswers } from "../unread-answers.js";
-import { serveOperations } from "./operation-stream.js";
+import { MapNode, sharedState } from "../../../../../test/server/map-node.ts";
+import { workDone, workSince } from "../../../../base/work.ts";
+import { encodeKvQuery } from "../../../../wire/codec/kv-query-encoder.ts";
+import { encodeSessionRequest } from "../../../../wire/codec/session-request-encoder.ts";
+import { decodeSessionResponse } from "../../../../wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { VirtualClock } from "../../driver/testing/virtual-clock.ts";
+import { STREAM_DEFAULTS } from "../limits.ts";
+import { RecordedCall } from "../testing/recorded-call.ts";
+import { UnreadAnswers } from "../unread-answers.ts";
+import { serveOperations } from "./operation-stream.ts";
 
 const asked = 100;
 const value = new Uint8Array(1024 * 1024);

@@ -1,27 +1,28 @@
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { CodecError } from "../../../../wire/codec/codec-error.ts";
+import { LimitError } from "../../../../wire/codec/request-limits.ts";
+import type { DecodedSessionOperation } from "../../../../wire/codec/session-message.ts";
 import {
-  CodecError,
-  type DecodedSessionOperation,
   type DecodedSessionRequest,
   decodeSessionRequestWithin,
-  encodeSessionResponse,
-  LimitError,
   type SessionLongRead,
-  Slab,
-} from "@d-engine/codec";
-import { type Clock, EngineError } from "@d-engine/core";
-import { Fifo } from "../../driver/fifo.js";
-import type { LocalNode } from "../../kv-node/local-node.js";
-import type { StreamLimits } from "../limits.js";
+} from "../../../../wire/codec/session-request-decoder.ts";
+import { encodeSessionResponse } from "../../../../wire/codec/session-response-encoder.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { Fifo } from "../../driver/fifo.ts";
+import type { LocalNode } from "../../kv-node/local-node.ts";
+import type { StreamLimits } from "../limits.ts";
 import {
   type BugListener,
   type ServedCall,
   type ServedStream,
   type ServeStream,
   StatusError,
-} from "../served-call.js";
-import { type AnswerReader, UnreadAnswers } from "../unread-answers.js";
-import { NodeOperations } from "./node-operations.js";
-import { Outbox } from "./outbox.js";
+} from "../served-call.ts";
+import { type AnswerReader, UnreadAnswers } from "../unread-answers.ts";
+import { NodeOperations } from "./node-operations.ts";
+import { Outbox } from "./outbox.ts";
 
 export interface OperationStreamSetup {
   readonly node: LocalNode;

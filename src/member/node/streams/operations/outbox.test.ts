@@ -1,7 +1,10 @@
-import { decodeSessionResponse, type SessionResult, Slab, sessionValueSize } from "@d-engine/codec";
 import { beforeEach, describe, expect, it } from "vitest";
-import { LongResult } from "./long-result.js";
-import { Outbox, responseBytesMax } from "./outbox.js";
+import type { SessionResult } from "../../../../wire/codec/session-message.ts";
+import { decodeSessionResponse } from "../../../../wire/codec/session-response-decoder.ts";
+import { sessionValueSize } from "../../../../wire/codec/session-response-encoder.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { LongResult } from "./long-result.ts";
+import { Outbox, responseBytesMax } from "./outbox.ts";
 
 const unsentBytesMax = 2 * responseBytesMax;
 const value = new Uint8Array(100_000);

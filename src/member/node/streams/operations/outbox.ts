@@ -1,7 +1,12 @@
-import { encodeSessionResponse, type SessionResult, sessionResultSize } from "@d-engine/codec";
-import { type Clock, countWork } from "@d-engine/core";
-import { Fifo } from "../../driver/fifo.js";
-import type { LongResult } from "./long-result.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { countWork } from "../../../../base/work.ts";
+import type { SessionResult } from "../../../../wire/codec/session-message.ts";
+import {
+  encodeSessionResponse,
+  sessionResultSize,
+} from "../../../../wire/codec/session-response-encoder.ts";
+import { Fifo } from "../../driver/fifo.ts";
+import type { LongResult } from "./long-result.ts";
 
 /** Target size of a response message. Further results go into the next message. */
 export const responseBytesMax = 1024 * 1024;

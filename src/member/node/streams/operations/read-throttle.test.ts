@@ -1,7 +1,8 @@
-import { Cancellation, EngineError } from "@d-engine/core";
 import { beforeEach, describe, expect, it } from "vitest";
-import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import { type PendingRead, ReadThrottle } from "./read-throttle.js";
+import { EngineError } from "../../../../base/errors.ts";
+import { Cancellation } from "../../../../base/timing/cancellation.ts";
+import { VirtualClock } from "../../driver/testing/virtual-clock.ts";
+import { type PendingRead, ReadThrottle } from "./read-throttle.ts";
 
 let clock: VirtualClock;
 let throttle: ReadThrottle;

@@ -1,6 +1,9 @@
-import type { DecodedSessionOperation, SessionLongRead } from "@d-engine/codec";
-import { type Cancellation, type Clock, EngineError, type Timer } from "@d-engine/core";
-import { Fifo } from "../../driver/fifo.js";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock, Timer } from "../../../../base/ports/clock.ts";
+import type { Cancellation } from "../../../../base/timing/cancellation.ts";
+import type { DecodedSessionOperation } from "../../../../wire/codec/session-message.ts";
+import type { SessionLongRead } from "../../../../wire/codec/session-request-decoder.ts";
+import { Fifo } from "../../driver/fifo.ts";
 
 /** An operation without side effects, which can safely be deferred or run again. */
 export type ReadOperation =

@@ -1,5 +1,5 @@
-import { ANONYMOUS } from "../../kv-node/caller.js";
-import { CarriedCall } from "../carried-call.js";
+import { ANONYMOUS } from "../../kv-node/caller.ts";
+import { CarriedCall } from "../carried-call.ts";
 
 /** A fake call that records what the caller would have received. */
 export class RecordedCall extends CarriedCall {

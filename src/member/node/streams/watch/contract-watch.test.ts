@@ -1,13 +1,13 @@
-import { client, create, toBinary } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { MapNode, sharedState } from "../../../../server/test/map-node.js";
-import { startHub } from "../../watch/testing/watched.js";
-import { STREAM_DEFAULTS } from "../limits.js";
-import { StreamTurns } from "../stream-turns.js";
-import { RecordedCall } from "../testing/recorded-call.js";
-import { UnreadAnswers } from "../unread-answers.js";
-import { contractWatch } from "./contract-watch.js";
-import { WatchQuota } from "./watch-quota.js";
+import { MapNode, sharedState } from "../../../../../test/server/map-node.ts";
+import { client, create, toBinary } from "../../../../wire/proto/index.ts";
+import { startHub } from "../../watch/testing/watched.ts";
+import { STREAM_DEFAULTS } from "../limits.ts";
+import { StreamTurns } from "../stream-turns.ts";
+import { RecordedCall } from "../testing/recorded-call.ts";
+import { UnreadAnswers } from "../unread-answers.ts";
+import { contractWatch } from "./contract-watch.ts";
+import { WatchQuota } from "./watch-quota.ts";
 
 describe("contractWatch", () => {
   it("returns an ended watch's slot to the connection's quota", () => {

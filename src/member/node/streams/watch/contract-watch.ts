@@ -1,15 +1,16 @@
-import { stringToKey } from "@d-engine/codec";
-import { type KvEvent, recordValue } from "@d-engine/kv";
-import { client, create, toBinary, error as wire } from "@d-engine/proto";
-import type { LocalWatch, WatchMessage } from "../../watch/local-watch.js";
-import { concernsWatch } from "../../watch/watch-errors.js";
-import { prefixSpan } from "../../watch/watch-span.js";
-import { decodeLastingRequest } from "../decode-request.js";
-import { afterRequest } from "../one-request.js";
-import { sendPieces } from "../send-pieces.js";
-import type { ServedCall, ServeStream } from "../served-call.js";
-import { type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
-import type { WatchSetup } from "./watch-stream.js";
+import type { KvEvent } from "../../../../store/kv/history/kv-event.ts";
+import { recordValue } from "../../../../store/kv/records/record.ts";
+import { stringToKey } from "../../../../wire/codec/key-string.ts";
+import { client, create, toBinary, error as wire } from "../../../../wire/proto/index.ts";
+import type { LocalWatch, WatchMessage } from "../../watch/local-watch.ts";
+import { concernsWatch } from "../../watch/watch-errors.ts";
+import { prefixSpan } from "../../watch/watch-span.ts";
+import { decodeLastingRequest } from "../decode-request.ts";
+import { afterRequest } from "../one-request.ts";
+import { sendPieces } from "../send-pieces.ts";
+import type { ServedCall, ServeStream } from "../served-call.ts";
+import { type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.ts";
+import type { WatchSetup } from "./watch-stream.ts";
 
 /**
  * Serves the Rust d-engine's `Watch` RPC on a node in any role. Sends live events, one per message,

@@ -1,10 +1,10 @@
-import { encodeWatchEvents } from "@d-engine/codec";
-import { workDone, workSince } from "@d-engine/core";
-import { fromBinary, kvService } from "@d-engine/proto";
 import { describe, expect, it } from "vitest";
-import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import { EventLog } from "../../watch/testing/event-log.js";
-import { type EncodedEvents, EventEncoder } from "./event-encoder.js";
+import { workDone, workSince } from "../../../../base/work.ts";
+import { encodeWatchEvents } from "../../../../wire/codec/watch-events-encoder.ts";
+import { fromBinary, kvService } from "../../../../wire/proto/index.ts";
+import { VirtualClock } from "../../driver/testing/virtual-clock.ts";
+import { EventLog } from "../../watch/testing/event-log.ts";
+import { type EncodedEvents, EventEncoder } from "./event-encoder.ts";
 
 function eventsOf(count: number, value = "v") {
   return new EventLog().change(

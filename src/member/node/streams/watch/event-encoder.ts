@@ -1,8 +1,16 @@
-import { encodeWatchEvents, type KvPair, stringToKey, type WatchedChange } from "@d-engine/codec";
-import { type Clock, countWork } from "@d-engine/core";
-import { type KvEvent, type KvRecord, recordValue, visibleLease } from "@d-engine/kv";
-import { eventBytes } from "../../watch/shared-event-batch.js";
-import type { SharedAnswer } from "../unread-answers.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { countWork } from "../../../../base/work.ts";
+import type { KvEvent } from "../../../../store/kv/history/kv-event.ts";
+import { visibleLease } from "../../../../store/kv/leases/lease.ts";
+import { type KvRecord, recordValue } from "../../../../store/kv/records/record.ts";
+import { stringToKey } from "../../../../wire/codec/key-string.ts";
+import type { KvPair } from "../../../../wire/codec/kv-command.ts";
+import {
+  encodeWatchEvents,
+  type WatchedChange,
+} from "../../../../wire/codec/watch-events-encoder.ts";
+import { eventBytes } from "../../watch/shared-event-batch.ts";
+import type { SharedAnswer } from "../unread-answers.ts";
 
 /** An encoded `WatchEvents` message in consecutive chunks, shared by all streams that send it. */
 export interface EncodedEvents extends SharedAnswer {

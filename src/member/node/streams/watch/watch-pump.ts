@@ -1,7 +1,7 @@
-import { Fifo } from "../../driver/fifo.js";
-import type { LocalWatch, WatchMessage } from "../../watch/local-watch.js";
-import type { StreamTurns } from "../stream-turns.js";
-import type { AnswerReader, SharedAnswer } from "../unread-answers.js";
+import { Fifo } from "../../driver/fifo.ts";
+import type { LocalWatch, WatchMessage } from "../../watch/local-watch.ts";
+import type { StreamTurns } from "../stream-turns.ts";
+import type { AnswerReader, SharedAnswer } from "../unread-answers.ts";
 
 /** Maximum size of a message, unless a single revision is larger. */
 export const messageBytesMax = 64 * 1024;

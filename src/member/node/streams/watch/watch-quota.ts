@@ -1,4 +1,4 @@
-import { EngineError, isEngineError } from "@d-engine/core";
+import { EngineError, isEngineError } from "../../../../base/errors.ts";
 
 export interface WatchQuotaSetup {
   readonly watchesPerConnectionMax: number;

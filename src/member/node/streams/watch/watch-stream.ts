@@ -1,24 +1,26 @@
-import { sessionNumberOf } from "@d-engine/client/internal";
+import { EngineError } from "../../../../base/errors.ts";
+import { assertNever } from "../../../../base/invariant.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { sessionNumberOf } from "../../../../client/protocol/wire-errors.ts";
 import {
   encodeSameEvents,
   encodeWatchAnswer,
   encodeWatchAnswerHead,
   joinWatchAnswers,
-} from "@d-engine/codec";
-import { assertNever, type Clock, EngineError } from "@d-engine/core";
-import { create, kvService, toBinary } from "@d-engine/proto";
-import type { LocalNode } from "../../kv-node/local-node.js";
-import type { LocalWatch, WatchMessage, WatchSpec } from "../../watch/local-watch.js";
-import { concernsWatch } from "../../watch/watch-errors.js";
-import { decodeLastingRequest } from "../decode-request.js";
-import type { StreamLimits } from "../limits.js";
-import { sendPieces } from "../send-pieces.js";
-import type { ServedCall, ServedStream, ServeStream } from "../served-call.js";
-import type { StreamTurns } from "../stream-turns.js";
-import type { UnreadAnswers } from "../unread-answers.js";
-import { type EncodedEvents, EventEncoder } from "./event-encoder.js";
-import { messageBytesMax, type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.js";
-import type { WatchQuota } from "./watch-quota.js";
+} from "../../../../wire/codec/watch-events-encoder.ts";
+import { create, kvService, toBinary } from "../../../../wire/proto/index.ts";
+import type { LocalNode } from "../../kv-node/local-node.ts";
+import type { LocalWatch, WatchMessage, WatchSpec } from "../../watch/local-watch.ts";
+import { concernsWatch } from "../../watch/watch-errors.ts";
+import { decodeLastingRequest } from "../decode-request.ts";
+import type { StreamLimits } from "../limits.ts";
+import { sendPieces } from "../send-pieces.ts";
+import type { ServedCall, ServedStream, ServeStream } from "../served-call.ts";
+import type { StreamTurns } from "../stream-turns.ts";
+import type { UnreadAnswers } from "../unread-answers.ts";
+import { type EncodedEvents, EventEncoder } from "./event-encoder.ts";
+import { messageBytesMax, type Outgoing, PumpedWatch, WatchPump } from "./watch-pump.ts";
+import type { WatchQuota } from "./watch-quota.ts";
 
 /** Dependencies shared by all watch streams of a node. */
 export interface WatchSetup {

@@ -1,5 +1,7 @@
-import type { EventVisitor, KvEvent, KvRecord, RevisionEvents } from "@d-engine/kv";
-import type { WatchSource } from "../watch-source.js";
+import type { EventVisitor, KvEvent } from "../../../../store/kv/history/kv-event.ts";
+import type { RevisionEvents } from "../../../../store/kv/history/revision-events.ts";
+import type { KvRecord } from "../../../../store/kv/records/record.ts";
+import type { WatchSource } from "../watch-source.ts";
 
 /** A change to one key. An `undefined` value deletes the key. */
 export type Change = readonly [key: string, value: string | undefined];

@@ -1,11 +1,12 @@
-import { stringToKey } from "@d-engine/codec";
-import { type KvEvent, recordValue } from "@d-engine/kv";
-import { VirtualClock } from "../../driver/testing/virtual-clock.js";
-import type { LocalWatch, WatchSpec } from "../local-watch.js";
-import { WATCH_DEFAULTS, type WatchBounds } from "../watch-bounds.js";
-import { WatchHub } from "../watch-hub.js";
-import { prefixSpan } from "../watch-span.js";
-import { EventLog } from "./event-log.js";
+import type { KvEvent } from "../../../../store/kv/history/kv-event.ts";
+import { recordValue } from "../../../../store/kv/records/record.ts";
+import { stringToKey } from "../../../../wire/codec/key-string.ts";
+import { VirtualClock } from "../../driver/testing/virtual-clock.ts";
+import type { LocalWatch, WatchSpec } from "../local-watch.ts";
+import { WATCH_DEFAULTS, type WatchBounds } from "../watch-bounds.ts";
+import { WatchHub } from "../watch-hub.ts";
+import { prefixSpan } from "../watch-span.ts";
+import { EventLog } from "./event-log.ts";
 
 export interface HubParts {
   readonly clock: VirtualClock;

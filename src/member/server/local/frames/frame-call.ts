@@ -1,18 +1,19 @@
-import {
-  decodeQuery,
-  failureOfResult,
-  policyOf,
-  type TransportAnswer,
-  type TransportCallOptions,
-  type TransportRequestOf,
-} from "@d-engine/client/internal";
-import { CodecError, decodeSessionResponse, Slab } from "@d-engine/codec";
+import { failureOfResult } from "../../../../client/connections/operations/operation-call.ts";
+import type {
+  TransportAnswer,
+  TransportCallOptions,
+  TransportRequestOf,
+} from "../../../../client/protocol/client-transport.ts";
+import { decodeQuery, policyOf } from "../../../../client/protocol/wire-messages.ts";
+import { CodecError } from "../../../../wire/codec/codec-error.ts";
 import {
   LOCAL_FLAG,
   LOCAL_FRAME,
   type LocalFrameReader,
   type LocalFrameWriter,
-} from "@d-engine/codec/internal";
+} from "../../../../wire/codec/local-frames.ts";
+import { decodeSessionResponse } from "../../../../wire/codec/session-response-decoder.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
 
 /** The requests that frames can carry. A read has exactly one key. */
 export type FrameRequest = TransportRequestOf<"write" | "read" | "query">;

@@ -1,21 +1,22 @@
 import type { Socket } from "node:net";
-import {
-  Alarm,
-  EarlyFlush,
-  type TransportAnswer,
-  type TransportCallOptions,
-} from "@d-engine/client/internal";
-import { CodecError } from "@d-engine/codec";
+import { BusyMap } from "../../../../base/busy-map.ts";
+import { isEngineError } from "../../../../base/errors.ts";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import { Alarm } from "../../../../client/connections/operations/alarm.ts";
+import { EarlyFlush } from "../../../../client/connections/operations/early-flush.ts";
+import type {
+  TransportAnswer,
+  TransportCallOptions,
+} from "../../../../client/protocol/client-transport.ts";
+import { CodecError } from "../../../../wire/codec/codec-error.ts";
 import {
   LOCAL_FRAME,
   LOCAL_PREFACE,
   LocalFrameReader,
   LocalFrameWriter,
-} from "@d-engine/codec/internal";
-import { type Clock, isEngineError } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import { dialLocal } from "@d-engine/rpc/internal";
-import { answerOf, type FrameCall, type FrameRequest, payloadOf, writeCall } from "./frame-call.js";
+} from "../../../../wire/codec/local-frames.ts";
+import { dialLocal } from "../../../../wire/rpc/client/dial-socket.ts";
+import { answerOf, type FrameCall, type FrameRequest, payloadOf, writeCall } from "./frame-call.ts";
 
 export interface FrameConnectionSetup {
   /** Starts each error message. */

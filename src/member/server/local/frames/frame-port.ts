@@ -1,13 +1,16 @@
 import type { Socket } from "node:net";
-import { LOCAL_PREFACE } from "@d-engine/codec/internal";
-import { realTime, type Timer } from "@d-engine/core";
-import { type BugListener, type LocalNode, STREAM_DEFAULTS } from "@d-engine/node";
-import { nodeClock } from "@d-engine/storage";
-import { ProcessRef } from "../../process-ref.js";
-import type { NodePorts } from "../../wire/node-ports.js";
-import { rehearseWrites } from "../rehearse-writes.js";
-import { GuestTurns } from "./guest-turns.js";
-import { ServedFrames, type ServedFramesSetup } from "./served-frames.js";
+import type { Timer } from "../../../../base/ports/clock.ts";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
+import { LOCAL_PREFACE } from "../../../../wire/codec/local-frames.ts";
+import type { LocalNode } from "../../../node/kv-node/local-node.ts";
+import { STREAM_DEFAULTS } from "../../../node/streams/limits.ts";
+import type { BugListener } from "../../../node/streams/served-call.ts";
+import { ProcessRef } from "../../process-ref.ts";
+import type { NodePorts } from "../../wire/node-ports.ts";
+import { rehearseWrites } from "../rehearse-writes.ts";
+import { GuestTurns } from "./guest-turns.ts";
+import { ServedFrames, type ServedFramesSetup } from "./served-frames.ts";
 
 export interface FramePortSetup {
   readonly node: LocalNode;

@@ -1,8 +1,10 @@
 import type { Socket } from "node:net";
-import { encodeSessionResponse, type SessionResult } from "@d-engine/codec";
-import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameWriter } from "@d-engine/codec/internal";
-import { invariant } from "@d-engine/core";
-import type { LongResult, ResultSink } from "@d-engine/node/internal";
+import { invariant } from "../../../../base/invariant.ts";
+import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameWriter } from "../../../../wire/codec/local-frames.ts";
+import type { SessionResult } from "../../../../wire/codec/session-message.ts";
+import { encodeSessionResponse } from "../../../../wire/codec/session-response-encoder.ts";
+import type { LongResult } from "../../../node/streams/operations/long-result.ts";
+import type { ResultSink } from "../../../node/streams/operations/node-operations.ts";
 
 export interface FrameResultsSetup {
   readonly socket: Socket;

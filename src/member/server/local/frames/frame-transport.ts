@@ -1,3 +1,4 @@
+import type { Clock } from "../../../../base/ports/clock.ts";
 import type {
   ClientTransport,
   TransportAnswer,
@@ -5,10 +6,9 @@ import type {
   TransportMethod,
   TransportRequest,
   TransportRequestOf,
-} from "@d-engine/client/internal";
-import type { Clock } from "@d-engine/core";
-import type { FrameCall, FrameRequest } from "./frame-call.js";
-import { FrameConnection } from "./frame-connection.js";
+} from "../../../../client/protocol/client-transport.ts";
+import type { FrameCall, FrameRequest } from "./frame-call.ts";
+import { FrameConnection } from "./frame-connection.ts";
 
 export interface FrameTransportSetup {
   /** `unix:PATH`, as error messages name it. */

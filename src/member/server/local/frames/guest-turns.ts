@@ -1,5 +1,5 @@
-import type { Clock } from "@d-engine/core";
-import type { PortMetrics } from "../../wire/port-metrics.js";
+import type { Clock } from "../../../../base/ports/clock.ts";
+import type { PortMetrics } from "../../wire/port-metrics.ts";
 
 export interface TurnTaker {
   /** Serves the frames that have arrived. Returns false if it had to stop at `untilMs`. */

@@ -1,14 +1,20 @@
 import type { Socket } from "node:net";
-import { CodecError, Slab } from "@d-engine/codec";
-import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameReader } from "@d-engine/codec/internal";
-import { type Clock, EngineError, type Timer } from "@d-engine/core";
-import { BusyMap } from "@d-engine/core/internal";
-import { type BugListener, type LocalNode, PROGRAM, type StreamLimits } from "@d-engine/node";
-import { type AnswerReader, NodeOperations } from "@d-engine/node/internal";
-import type { NodePorts } from "../../wire/node-ports.js";
-import type { RequestAccount } from "../../wire/request-memory.js";
-import { FrameResults } from "./frame-results.js";
-import type { GuestTurns, TurnTaker } from "./guest-turns.js";
+import { BusyMap } from "../../../../base/busy-map.ts";
+import { EngineError } from "../../../../base/errors.ts";
+import type { Clock, Timer } from "../../../../base/ports/clock.ts";
+import { CodecError } from "../../../../wire/codec/codec-error.ts";
+import { LOCAL_FLAG, LOCAL_FRAME, LocalFrameReader } from "../../../../wire/codec/local-frames.ts";
+import { Slab } from "../../../../wire/codec/slab.ts";
+import { PROGRAM } from "../../../node/kv-node/caller.ts";
+import type { LocalNode } from "../../../node/kv-node/local-node.ts";
+import type { StreamLimits } from "../../../node/streams/limits.ts";
+import { NodeOperations } from "../../../node/streams/operations/node-operations.ts";
+import type { BugListener } from "../../../node/streams/served-call.ts";
+import type { AnswerReader } from "../../../node/streams/unread-answers.ts";
+import type { NodePorts } from "../../wire/node-ports.ts";
+import type { RequestAccount } from "../../wire/request-memory.ts";
+import { FrameResults } from "./frame-results.ts";
+import type { GuestTurns, TurnTaker } from "./guest-turns.ts";
 
 export interface ServedFramesSetup {
   readonly node: LocalNode;

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from "node:fs";
-import type { KvNode } from "@d-engine/node";
-import { filesSync } from "@d-engine/platform/internal";
-import { bestEffort } from "@d-engine/storage/internal";
+import { filesSync } from "../../../../platform/threads/files-sync.ts";
+import { bestEffort } from "../../../../store/storage/node/at-exit.ts";
+import type { KvNode } from "../../../node/kv-node/kv-node.ts";
 
 /*
  * A node that listens may get peers, and a leader on another machine reads no renewal files. A guest

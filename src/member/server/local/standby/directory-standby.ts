@@ -1,14 +1,14 @@
 import * as fs from "node:fs";
+import type { Timer } from "../../../../base/ports/clock.ts";
 import {
   BLOCKED_MS_MAX,
   STANDBY_CREDIT,
   type Standby,
   type StandbyRenewal,
-} from "@d-engine/client/internal";
-import type { Timer } from "@d-engine/core";
-import { filesSync } from "@d-engine/platform/internal";
-import { nodeClock } from "@d-engine/storage";
-import { bestEffort } from "@d-engine/storage/internal";
+} from "../../../../client/api/kv/standby.ts";
+import { filesSync } from "../../../../platform/threads/files-sync.ts";
+import { bestEffort } from "../../../../store/storage/node/at-exit.ts";
+import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
 import {
   BUSY_NAME,
   type RenewalFile,
@@ -16,8 +16,8 @@ import {
   renewalPath,
   renewInFile,
   writeTime,
-} from "./renewal-file.js";
-import { monotonicMs, StandbyThread, type StandbyThreadSetup } from "./standby-thread.js";
+} from "./renewal-file.ts";
+import { monotonicMs, StandbyThread, type StandbyThreadSetup } from "./standby-thread.ts";
 
 interface Pauses {
   /** Their total duration. */

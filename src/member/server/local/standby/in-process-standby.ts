@@ -1,5 +1,9 @@
-import { STANDBY_CREDIT, type Standby, type StandbyRenewal } from "@d-engine/client/internal";
-import type { KvNode } from "@d-engine/node";
+import {
+  STANDBY_CREDIT,
+  type Standby,
+  type StandbyRenewal,
+} from "../../../../client/api/kv/standby.ts";
+import type { KvNode } from "../../../node/kv-node/kv-node.ts";
 
 /**
  * Standby renewals for the clients of a node that runs in their own thread. Whenever that node runs,

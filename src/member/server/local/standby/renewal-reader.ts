@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
-import type { Clock, Timer } from "@d-engine/core";
-import { filesSync } from "@d-engine/platform/internal";
-import { bestEffort, errnoOf } from "@d-engine/storage/internal";
+import type { Clock, Timer } from "../../../../base/ports/clock.ts";
+import { filesSync } from "../../../../platform/threads/files-sync.ts";
+import { bestEffort } from "../../../../store/storage/node/at-exit.ts";
+import { errnoOf } from "../../../../store/storage/storage-errors.ts";
 
 export interface RenewalReaderSetup {
   readonly pathOf: (lease: number) => string;

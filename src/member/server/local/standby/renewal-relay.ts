@@ -1,7 +1,7 @@
-import { isEngineError } from "@d-engine/core";
-import type { LocalSystem } from "@d-engine/storage";
-import { errnoOf } from "@d-engine/storage/internal";
-import { receiptPath, renewalPath } from "./renewal-file.js";
+import { isEngineError } from "../../../../base/errors.ts";
+import type { LocalSystem } from "../../../../store/storage/node/local-system.ts";
+import { errnoOf } from "../../../../store/storage/storage-errors.ts";
+import { receiptPath, renewalPath } from "./renewal-file.ts";
 
 export interface RenewalRelaySetup {
   readonly lockDirectory: string;

@@ -1,10 +1,13 @@
 import type * as Fs from "node:fs";
-import { BLOCKED_MS_MAX } from "@d-engine/client/internal";
-import { realTime, type Timer } from "@d-engine/core";
-import { filesSync, fileThreads, TASK_INTERVAL_MS } from "@d-engine/platform/internal";
-import { nodeClock } from "@d-engine/storage";
-import { bestEffort } from "@d-engine/storage/internal";
-import { type RenewalFile, renewInFile, renewThroughMember, writeTime } from "./renewal-file.js";
+import type { Timer } from "../../../../base/ports/clock.ts";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import { BLOCKED_MS_MAX } from "../../../../client/api/kv/standby.ts";
+import { fileThreads } from "../../../../platform/threads/file-calls.ts";
+import { filesSync } from "../../../../platform/threads/files-sync.ts";
+import { TASK_INTERVAL_MS } from "../../../../platform/threads/thread-program.ts";
+import { bestEffort } from "../../../../store/storage/node/at-exit.ts";
+import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
+import { type RenewalFile, renewInFile, renewThroughMember, writeTime } from "./renewal-file.ts";
 
 const timing = {
   /** How often the main thread shows that it runs, and the standby thread checks that. */

@@ -1,11 +1,11 @@
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { STANDBY_CREDIT } from "@d-engine/client/internal";
 import * as fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
-import { ManualClock } from "../../../../storage/src/testing/manual-clock.js";
-import { renewalPath, renewInFile, writeTime } from "./renewal-file.js";
-import { RenewalReader } from "./renewal-reader.js";
+import { STANDBY_CREDIT } from "../../../../client/api/kv/standby.ts";
+import { ManualClock } from "../../../../store/storage/testing/manual-clock.ts";
+import { renewalPath, renewInFile, writeTime } from "./renewal-file.ts";
+import { RenewalReader } from "./renewal-reader.ts";
 
 const directory = fs.mkdtempSync(`${tmpdir()}/standby-`);
 afterAll(() => fs.rmSync(directory, { recursive: true }));

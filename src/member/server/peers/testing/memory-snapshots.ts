@@ -1,14 +1,12 @@
 import { createHash } from "node:crypto";
-import {
-  EngineError,
-  type LogId,
-  type LogIndex,
-  type SnapshotFile,
-  type SnapshotLabel,
-  type SnapshotStore,
-  type SnapshotWriter,
-  type Term,
-} from "@d-engine/core";
+import { EngineError } from "../../../../base/errors.ts";
+import type { LogId, LogIndex, Term } from "../../../../base/ids.ts";
+import type { SnapshotLabel } from "../../../../raft/message.ts";
+import type {
+  SnapshotFile,
+  SnapshotStore,
+  SnapshotWriter,
+} from "../../../../raft/ports/snapshot-store.ts";
 
 /** Builds a snapshot label that matches the bytes. */
 export function labelOf(file: Uint8Array, index = 9): SnapshotLabel {

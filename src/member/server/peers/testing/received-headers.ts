@@ -1,4 +1,4 @@
-import type { CallHeaders, ReceivedHeaders } from "@d-engine/rpc";
+import type { CallHeaders, ReceivedHeaders } from "../../../../wire/rpc/call-types.ts";
 
 /** Converts outgoing headers to the form in which the peer receives them. */
 export function received(headers: CallHeaders): ReceivedHeaders {

@@ -1,4 +1,9 @@
-import type { CallChannel, CallEnd, CallListener, CallStart } from "@d-engine/rpc";
+import type {
+  CallChannel,
+  CallEnd,
+  CallListener,
+  CallStart,
+} from "../../../../wire/rpc/call-types.ts";
 
 /** A fake channel that records calls, so that the test can play the peer. */
 export class RecordedChannel implements CallChannel {

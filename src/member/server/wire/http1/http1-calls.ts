@@ -1,8 +1,8 @@
 import type { ServerResponse } from "node:http";
-import { HttpExchange, type HttpResponder, type HttpSetup, pathIn } from "../http-exchange.js";
-import type { RequestMemory } from "../request-memory.js";
-import type { Http1Connection, Http1ConnectionSetup } from "./http1-connection.js";
-import { asksForWebSocket, handshakeProblem, WebSocketResponder } from "./web-socket.js";
+import { HttpExchange, type HttpResponder, type HttpSetup, pathIn } from "../http-exchange.ts";
+import type { RequestMemory } from "../request-memory.ts";
+import type { Http1Connection, Http1ConnectionSetup } from "./http1-connection.ts";
+import { asksForWebSocket, handshakeProblem, WebSocketResponder } from "./web-socket.ts";
 
 const empty = Buffer.alloc(0);
 

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
-import { realTime } from "@d-engine/core";
-import type { PortEvents } from "../port-events.js";
-import type { PortMetrics } from "../port-metrics.js";
-import type { RequestTurns } from "../request-turns.js";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import type { PortEvents } from "../port-events.ts";
+import type { PortMetrics } from "../port-metrics.ts";
+import type { RequestTurns } from "../request-turns.ts";
 
 export interface Http1Timeouts {
   /** Time allowed between connecting and the first byte. */

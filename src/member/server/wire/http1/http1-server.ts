@@ -1,9 +1,10 @@
 import { createServer, type Server } from "node:http";
 import type { Socket } from "node:net";
-import { realTime, type Timer } from "@d-engine/core";
-import { nodeClock } from "@d-engine/storage";
-import { PLAIN_TEXT, tooLarge } from "../http-exchange.js";
-import { Http1Connection, type Http1ConnectionSetup } from "./http1-connection.js";
+import type { Timer } from "../../../../base/ports/clock.ts";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
+import { PLAIN_TEXT, tooLarge } from "../http-exchange.ts";
+import { Http1Connection, type Http1ConnectionSetup } from "./http1-connection.ts";
 
 export interface Http1ServerSetup extends Http1ConnectionSetup {
   readonly requestBytesMax: number;

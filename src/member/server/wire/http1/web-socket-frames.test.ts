@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { maskedFrame } from "../../../test/web-socket-frame.js";
-import { encodeFrame, FrameDecoder, OPCODE } from "./web-socket-frames.js";
+import { maskedFrame } from "../../../../../test/server/web-socket-frame.ts";
+import { encodeFrame, FrameDecoder, OPCODE } from "./web-socket-frames.ts";
 
 function decode(bytes: Buffer, chunkBytes: number): string {
   let log = "";

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import type { ReceivedHeaders } from "@d-engine/rpc";
-import type { HttpExchange, HttpResponder } from "../http-exchange.js";
-import type { Http1Connection } from "./http1-connection.js";
-import { encodeFrame, FrameDecoder, OPCODE } from "./web-socket-frames.js";
+import type { ReceivedHeaders } from "../../../../wire/rpc/call-types.ts";
+import type { HttpExchange, HttpResponder } from "../http-exchange.ts";
+import type { Http1Connection } from "./http1-connection.ts";
+import { encodeFrame, FrameDecoder, OPCODE } from "./web-socket-frames.ts";
 
 /** The constant of the opening handshake (RFC 6455, section 1.3). */
 const handshakeGuid = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";

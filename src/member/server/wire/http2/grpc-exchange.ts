@@ -1,20 +1,21 @@
-import type { EngineError } from "@d-engine/core";
-import { type ServedEnd, StatusError } from "@d-engine/node";
-import { CALL_STATUS, type CallHeaders } from "@d-engine/rpc";
-import type { RequestHeaders } from "@d-engine/rpc/http2";
+import type { EngineError } from "../../../../base/errors.ts";
+import { CALL_STATUS } from "../../../../wire/rpc/call-status.ts";
+import type { CallHeaders } from "../../../../wire/rpc/call-types.ts";
+import { COMPRESSION_HEADER, Compressor } from "../../../../wire/rpc/http2/compressor.ts";
+import { ACCEPTED_ENCODINGS } from "../../../../wire/rpc/http2/decompression.ts";
+import { H2_CODE } from "../../../../wire/rpc/http2/frame-types.ts";
+import type { HeaderFields } from "../../../../wire/rpc/http2/header-encoder.ts";
+import type { Http2Stream, StreamListener } from "../../../../wire/rpc/http2/http2-stream.ts";
 import {
-  ACCEPTED_ENCODINGS,
   type BadMessage,
-  H2_CODE,
-  type HeaderFields,
-  type Http2Stream,
   type MessageListener,
   MessageReader,
-  type StreamListener,
-} from "@d-engine/rpc/http2";
-import { COMPRESSION_HEADER, Compressor } from "@d-engine/rpc/internal";
-import { REQUEST_BYTES_BOUND } from "../message-sizes.js";
-import type { HeldRequest, RequestAccount } from "../request-memory.js";
+} from "../../../../wire/rpc/http2/message-reader.ts";
+import type { RequestHeaders } from "../../../../wire/rpc/server/request-headers.ts";
+import type { ServedEnd } from "../../../node/streams/call-end.ts";
+import { StatusError } from "../../../node/streams/served-call.ts";
+import { REQUEST_BYTES_BOUND } from "../message-sizes.ts";
+import type { HeldRequest, RequestAccount } from "../request-memory.ts";
 
 /** Receives the events of one gRPC call. */
 export interface ExchangeListener {

@@ -1,21 +1,26 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, TLSSocket } from "node:tls";
-import { realTime, type Timer } from "@d-engine/core";
-import type { Caller } from "@d-engine/node";
-import type { HostPort } from "@d-engine/rpc";
-import { type ConnectionLimits, ConnectionMonitor, ServerConnection } from "@d-engine/rpc/http2";
-import { nodeClock } from "@d-engine/storage";
-import type { CallMemory } from "../call-memory.js";
-import type { ConnectionGate } from "../connection-gate.js";
-import { detectProtocol } from "../detect-protocol.js";
-import type { CallConnection } from "../http-exchange.js";
-import type { Http1Server } from "../http1/http1-server.js";
-import type { PortEvents } from "../port-events.js";
-import type { PortMetrics } from "../port-metrics.js";
-import type { RequestMemory } from "../request-memory.js";
-import type { RequestTurns } from "../request-turns.js";
-import type { ListenerTls } from "../tls-types.js";
-import type { ServedCalls } from "./served-calls.js";
+import type { Timer } from "../../../../base/ports/clock.ts";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
+import type { HostPort } from "../../../../wire/rpc/endpoints.ts";
+import {
+  type ConnectionLimits,
+  ConnectionMonitor,
+} from "../../../../wire/rpc/server/connection-monitor.ts";
+import { ServerConnection } from "../../../../wire/rpc/server/server-connection.ts";
+import type { Caller } from "../../../node/kv-node/caller.ts";
+import type { CallMemory } from "../call-memory.ts";
+import type { ConnectionGate } from "../connection-gate.ts";
+import { detectProtocol } from "../detect-protocol.ts";
+import type { CallConnection } from "../http-exchange.ts";
+import type { Http1Server } from "../http1/http1-server.ts";
+import type { PortEvents } from "../port-events.ts";
+import type { PortMetrics } from "../port-metrics.ts";
+import type { RequestMemory } from "../request-memory.ts";
+import type { RequestTurns } from "../request-turns.ts";
+import type { ListenerTls } from "../tls-types.ts";
+import type { ServedCalls } from "./served-calls.ts";
 
 /** Troubleshooting hints, keyed by OpenSSL or Node.js error code. */
 const advice: readonly (readonly [RegExp, string])[] = [

@@ -1,7 +1,9 @@
-import type { ServeHttp } from "@d-engine/node";
-import type { RequestHeaders } from "@d-engine/rpc/http2";
-import { GRPC_ONLY, H2_CODE, type Http2Stream, type StreamListener } from "@d-engine/rpc/http2";
-import { type CallConnection, HttpExchange, type HttpSetup, PLAIN_TEXT } from "../http-exchange.js";
+import { H2_CODE } from "../../../../wire/rpc/http2/frame-types.ts";
+import type { Http2Stream, StreamListener } from "../../../../wire/rpc/http2/http2-stream.ts";
+import { GRPC_ONLY } from "../../../../wire/rpc/server/preface.ts";
+import type { RequestHeaders } from "../../../../wire/rpc/server/request-headers.ts";
+import type { ServeHttp } from "../../../node/streams/http-call.ts";
+import { type CallConnection, HttpExchange, type HttpSetup, PLAIN_TEXT } from "../http-exchange.ts";
 
 /** Responds to non-gRPC requests on a port that has no JSON gateway. */
 export const serveNoPages: ServeHttp = (call) => call.answer(404, PLAIN_TEXT, GRPC_ONLY);

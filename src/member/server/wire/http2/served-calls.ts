@@ -1,36 +1,31 @@
-import type { EngineError } from "@d-engine/core";
+import type { EngineError } from "../../../../base/errors.ts";
+import { Cancellation } from "../../../../base/timing/cancellation.ts";
+import type { CallHeaders, ReceivedHeaders } from "../../../../wire/rpc/call-types.ts";
+import type { Http2Stream, StreamListener } from "../../../../wire/rpc/http2/http2-stream.ts";
+import { pathOf } from "../../../../wire/rpc/method-path.ts";
+import { NO_ETCD_API } from "../../../../wire/rpc/server/preface.ts";
+import type { RequestHeaders } from "../../../../wire/rpc/server/request-headers.ts";
+import { ANONYMOUS, type Caller } from "../../../node/kv-node/caller.ts";
+import { endOf, leaderTrailers, type ServedEnd } from "../../../node/streams/call-end.ts";
+import { CarriedCall } from "../../../node/streams/carried-call.ts";
+import type { ServeHttp } from "../../../node/streams/http-call.ts";
 import {
-  ANONYMOUS,
   type BugListener,
-  type Caller,
-  Cancellation,
-  CarriedCall,
-  endOf,
   isAnswer,
-  leaderTrailers,
-  type ServedEnd,
   type ServedService,
-  type ServeHttp,
   type ServeStream,
   type ServeUnary,
   STREAMED_ANSWER_BYTES,
   StatusError,
   type UnaryRequest,
-} from "@d-engine/node";
-import { type CallHeaders, pathOf, type ReceivedHeaders } from "@d-engine/rpc";
-import {
-  type Http2Stream,
-  NO_ETCD_API,
-  type RequestHeaders,
-  type StreamListener,
-} from "@d-engine/rpc/http2";
-import type { Callers } from "../../auth/callers.js";
-import type { CallMemory } from "../call-memory.js";
-import type { CallConnection } from "../http-exchange.js";
-import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-budget.js";
-import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.js";
-import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.js";
-import { StreamedAnswer } from "./streamed-answer.js";
+} from "../../../node/streams/served-call.ts";
+import type { Callers } from "../../auth/callers.ts";
+import type { CallMemory } from "../call-memory.ts";
+import type { CallConnection } from "../http-exchange.ts";
+import { type AnsweredCall, callerGone, type ResponseBudget } from "../response-budget.ts";
+import { type ExchangeListener, GrpcExchange } from "./grpc-exchange.ts";
+import { openPlainRequest, serveNoPages, serveNotGrpc } from "./plain-request.ts";
+import { StreamedAnswer } from "./streamed-answer.ts";
 
 /** The dependencies shared by all calls. */
 export interface CallSetup {

@@ -1,6 +1,6 @@
-import { realTime } from "@d-engine/core";
-import type { AnswerRest } from "@d-engine/node";
-import type { GrpcExchange } from "./grpc-exchange.js";
+import { realTime } from "../../../../base/timing/real-time.ts";
+import type { AnswerRest } from "../../../node/streams/served-call.ts";
+import type { GrpcExchange } from "./grpc-exchange.ts";
 
 /** Sends one message in pieces, taking the next only when the previous one has been written. */
 export class StreamedAnswer {

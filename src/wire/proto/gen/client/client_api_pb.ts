@@ -6,8 +6,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ErrorCode, ErrorMetadata } from "../error_pb.js";
-import { file_error } from "../error_pb.js";
+import { type ErrorCode, type ErrorMetadata, file_error } from "../error_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

@@ -7,8 +7,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { KeyValue, ResponseHeader } from "./rpc_pb.js";
-import { file_etcd_rpc } from "./rpc_pb.js";
+import { type KeyValue, type ResponseHeader, file_etcd_rpc } from "./rpc_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

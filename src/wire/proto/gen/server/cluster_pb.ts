@@ -6,10 +6,8 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { MembershipChange, NodeStatus } from "../common_pb.js";
-import { file_common } from "../common_pb.js";
-import type { SnapshotMetadata } from "./storage_pb.js";
-import { file_server_storage } from "./storage_pb.js";
+import { type MembershipChange, type NodeStatus, file_common } from "../common_pb.ts";
+import { type SnapshotMetadata, file_server_storage } from "./storage_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

@@ -6,8 +6,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Entry, LogId } from "../common_pb.js";
-import { file_common } from "../common_pb.js";
+import { type Entry, type LogId, file_common } from "../common_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

@@ -1,7 +1,7 @@
-import { compiler, type ts } from "./compiler.js";
-import { isPublic, memberAccess, memberName } from "./members.js";
-import type { Release } from "./release.js";
-import type { TypeWriter } from "./type-writer.js";
+import { compiler, type ts } from "./compiler.ts";
+import { isPublic, memberAccess, memberName } from "./members.ts";
+import type { Release } from "./release.ts";
+import type { TypeWriter } from "./type-writer.ts";
 
 /** A call target, and the declarations that a frozen program needs to call it. */
 export interface Callee {

@@ -1,9 +1,9 @@
 import { gzipSync } from "node:zlib";
-import { type Files, readFrozen } from "../../frozen-files.js";
+import { type Files, readFrozen } from "../../frozen-files.ts";
 import { versionsBefore } from "../../releases.mjs";
-import { DISTRIBUTIONS, readEntries } from "./entries.js";
-import { Programs } from "./programs.js";
-import { Release } from "./release.js";
+import { DISTRIBUTIONS, readEntries } from "./entries.ts";
+import { Programs } from "./programs.ts";
+import { Release } from "./release.ts";
 
 /**
  * Freezes the exports and types of a built release, as programs that use all of them. The programs

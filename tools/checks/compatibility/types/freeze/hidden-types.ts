@@ -1,8 +1,8 @@
-import { compiler, type ts } from "./compiler.js";
-import { HANDED_OUT, MEMBER_NAMES, VENDORED, WIRING } from "./handed-out.js";
-import { isPublic, memberName, typeParametersOf } from "./members.js";
-import type { Release } from "./release.js";
-import type { Direction, TypeWriter } from "./type-writer.js";
+import { compiler, type ts } from "./compiler.ts";
+import { HANDED_OUT, MEMBER_NAMES, VENDORED, WIRING } from "./handed-out.ts";
+import { isPublic, memberName, typeParametersOf } from "./members.ts";
+import type { Release } from "./release.ts";
+import type { Direction, TypeWriter } from "./type-writer.ts";
 
 const handedOut = new Set([...HANDED_OUT].map((name) => name.split(".")[1]));
 

@@ -1,4 +1,4 @@
-import { compiler, type ts } from "./compiler.js";
+import { compiler, type ts } from "./compiler.ts";
 
 /** Whether users can access a member. */
 export function isPublic(member: ts.Symbol): boolean {

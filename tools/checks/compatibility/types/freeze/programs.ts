@@ -1,10 +1,10 @@
-import { compiler, type ts } from "./compiler.js";
-import { GROWING, HANDED_OUT } from "./handed-out.js";
-import { HELPERS } from "./helpers.js";
-import { typeParametersOf } from "./members.js";
-import type { Entry, Release } from "./release.js";
-import { type Direction, TypeWriter } from "./type-writer.js";
-import { type Use, UseWriter } from "./uses.js";
+import { compiler, type ts } from "./compiler.ts";
+import { GROWING, HANDED_OUT } from "./handed-out.ts";
+import { HELPERS } from "./helpers.ts";
+import { typeParametersOf } from "./members.ts";
+import type { Entry, Release } from "./release.ts";
+import { type Direction, TypeWriter } from "./type-writer.ts";
+import { type Use, UseWriter } from "./uses.ts";
 
 const { SymbolFlags } = compiler;
 

@@ -1,6 +1,6 @@
 import { join, sep } from "node:path";
-import { compiler, type ts } from "./compiler.js";
-import type { EntryPoint } from "./entries.js";
+import { compiler, type ts } from "./compiler.ts";
+import type { EntryPoint } from "./entries.ts";
 
 /** An entry point with its exports. */
 export interface Entry extends EntryPoint {

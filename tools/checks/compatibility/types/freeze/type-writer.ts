@@ -1,6 +1,6 @@
-import { compiler, type ts } from "./compiler.js";
-import { HiddenTypes } from "./hidden-types.js";
-import type { Release } from "./release.js";
+import { compiler, type ts } from "./compiler.ts";
+import { HiddenTypes } from "./hidden-types.ts";
+import type { Release } from "./release.ts";
 
 /** Whether values of a type flow out of the library or into it. */
 export type Direction = "out" | "in";

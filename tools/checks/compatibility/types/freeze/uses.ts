@@ -1,8 +1,8 @@
-import { CallWriter } from "./calls.js";
-import { compiler, type ts } from "./compiler.js";
-import { isPublic, memberAccess, memberIndex, memberName, typeParametersOf } from "./members.js";
-import type { Release } from "./release.js";
-import type { TypeWriter } from "./type-writer.js";
+import { CallWriter } from "./calls.ts";
+import { compiler, type ts } from "./compiler.ts";
+import { isPublic, memberAccess, memberIndex, memberName, typeParametersOf } from "./members.ts";
+import type { Release } from "./release.ts";
+import type { TypeWriter } from "./type-writer.ts";
 
 /** One use of a name, as code that compiles as long as the name stays compatible. */
 export interface Use {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { Prng } from "@d-engine/harness";
 import type { SharedConfig } from "d-engine";
-import { logUniformInteger, times } from "../draws.js";
+import { Prng } from "../../../../harness/index.ts";
+import { logUniformInteger, times } from "../draws.ts";
 
 export interface ApplicationOptions {
   readonly round: "application";

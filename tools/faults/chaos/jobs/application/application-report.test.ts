@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { times } from "../draws.js";
-import { ACCOUNTS, type Order } from "./application-plan.js";
-import { applicationReport } from "./application-report.js";
-import { judgeBooks } from "./judge-books.js";
-import { judgeUsage, type Sample } from "./judge-usage.js";
-import { emptyAccount, type ShopEvent } from "./shop-events.js";
+import { times } from "../draws.ts";
+import { ACCOUNTS, type Order } from "./application-plan.ts";
+import { applicationReport } from "./application-report.ts";
+import { judgeBooks } from "./judge-books.ts";
+import { judgeUsage, type Sample } from "./judge-usage.ts";
+import { emptyAccount, type ShopEvent } from "./shop-events.ts";
 
 /** Each event's time is its position. */
 const stamped = (events: ShopEvent[]) => events.map((event, atMs) => ({ ...event, pid: 1, atMs }));

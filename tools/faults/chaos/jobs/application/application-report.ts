@@ -1,14 +1,14 @@
-import { describeGrowth } from "../../leaks/growth.js";
-import { failuresOf, type RoundReport } from "../round-report.js";
+import { describeGrowth } from "../../leaks/growth.ts";
+import { failuresOf, type RoundReport } from "../round-report.ts";
 import {
   JUDGED_MINUTES_MIN,
   ORDERS_PER_SECOND,
   TICK_SECONDS,
   VISITS_PER_SECOND,
-} from "./application-plan.js";
-import { judgeBooks } from "./judge-books.js";
-import { judgeUsage, samplesOf } from "./judge-usage.js";
-import type { ShopEntry } from "./shop-events.js";
+} from "./application-plan.ts";
+import { judgeBooks } from "./judge-books.ts";
+import { judgeUsage, samplesOf } from "./judge-usage.ts";
+import type { ShopEntry } from "./shop-events.ts";
 
 /** Judges a run by its journal alone. */
 export function applicationReport(entries: readonly ShopEntry[]): RoundReport {

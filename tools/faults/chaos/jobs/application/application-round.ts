@@ -1,20 +1,20 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { assertNever } from "@d-engine/core";
-import { machineMs, PATIENCE_MS, Prng } from "@d-engine/harness";
-import { nextPageFile } from "../../page-files.js";
-import { times } from "../draws.js";
-import { Journal } from "../journal.js";
-import type { RoundSetup } from "../participant-process.js";
-import { RoundControl } from "../round-control.js";
+import { assertNever } from "../../../../../src/base/invariant.ts";
+import { machineMs, PATIENCE_MS, Prng } from "../../../../harness/index.ts";
+import { nextPageFile } from "../../page-files.ts";
+import { times } from "../draws.ts";
+import { Journal } from "../journal.ts";
+import type { RoundSetup } from "../participant-process.ts";
+import { RoundControl } from "../round-control.ts";
 import {
   type ApplicationOptions,
   drawIncidents,
   type Incident,
   longestWaitMs,
-} from "./application-plan.js";
-import { Customers } from "./customers.js";
-import { type Instance, Machine } from "./machine.js";
-import type { ShopEvent, StoreSample } from "./shop-events.js";
+} from "./application-plan.ts";
+import { Customers } from "./customers.ts";
+import { type Instance, Machine } from "./machine.ts";
+import type { ShopEvent, StoreSample } from "./shop-events.ts";
 
 const processes = 3;
 

@@ -1,7 +1,7 @@
-import { machineMs, Prng } from "@d-engine/harness";
-import { OpenLoop } from "../../soak/open-loop.js";
-import type { Journal } from "../journal.js";
-import type { RoundControl } from "../round-control.js";
+import { machineMs, Prng } from "../../../../harness/index.ts";
+import { OpenLoop } from "../../soak/open-loop.ts";
+import type { Journal } from "../journal.ts";
+import type { RoundControl } from "../round-control.ts";
 import {
   type ApplicationOptions,
   drawOrder,
@@ -10,10 +10,10 @@ import {
   type Order,
   PRODUCTS,
   VISITS_PER_SECOND,
-} from "./application-plan.js";
-import type { Machine } from "./machine.js";
-import type { Login } from "./shop.js";
-import type { ShopEvent } from "./shop-events.js";
+} from "./application-plan.ts";
+import type { Machine } from "./machine.ts";
+import type { Login } from "./shop.ts";
+import type { ShopEvent } from "./shop-events.ts";
 
 type Acknowledged<T> = T & { readonly atMs: number };
 

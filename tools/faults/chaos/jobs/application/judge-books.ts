@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { times } from "../draws.js";
-import type { Violation } from "../history.js";
-import { ACCOUNTS, type Order } from "./application-plan.js";
-import { type Account, emptyAccount, type ShopEntry } from "./shop-events.js";
+import { times } from "../draws.ts";
+import type { Violation } from "../history.ts";
+import { ACCOUNTS, type Order } from "./application-plan.ts";
+import { type Account, emptyAccount, type ShopEntry } from "./shop-events.ts";
 
 const rules: Readonly<Record<string, string>> = {
   add: "an acknowledged job stays",

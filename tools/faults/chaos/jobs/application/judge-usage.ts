@@ -1,8 +1,8 @@
-import { type Growth, growthsOf, type Limits, leaksOf, MIB } from "../../leaks/growth.js";
-import type { Usage } from "../../leaks/read-usage.js";
-import type { Violation } from "../history.js";
-import { JUDGED_MINUTES_MIN } from "./application-plan.js";
-import type { ShopEntry, StoreSample } from "./shop-events.js";
+import { type Growth, growthsOf, type Limits, leaksOf, MIB } from "../../leaks/growth.ts";
+import type { Usage } from "../../leaks/read-usage.ts";
+import type { Violation } from "../history.ts";
+import { JUDGED_MINUTES_MIN } from "./application-plan.ts";
+import type { ShopEntry, StoreSample } from "./shop-events.ts";
 
 /** Only some samples have the process's usage, and only the host's have the figures of the store. */
 export type Sample = Partial<Usage & StoreSample> & { readonly atS: number };

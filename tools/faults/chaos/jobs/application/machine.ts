@@ -2,13 +2,13 @@ import { execFile } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { cliOf, PATIENCE_MS } from "@d-engine/harness";
-import type { Journal } from "../journal.js";
-import { ParticipantProcess, type RoundSetup } from "../participant-process.js";
-import type { RoundControl } from "../round-control.js";
-import { type ApplicationOptions, BACKUP_KEY } from "./application-plan.js";
-import type { ShopEvent } from "./shop-events.js";
-import type { ShopProcess } from "./shop-process.js";
+import { cliOf, PATIENCE_MS } from "../../../../harness/index.ts";
+import type { Journal } from "../journal.ts";
+import { ParticipantProcess, type RoundSetup } from "../participant-process.ts";
+import type { RoundControl } from "../round-control.ts";
+import { type ApplicationOptions, BACKUP_KEY } from "./application-plan.ts";
+import type { ShopEvent } from "./shop-events.ts";
+import type { ShopProcess } from "./shop-process.ts";
 
 export type Instance = ParticipantProcess<ShopProcess>;
 

@@ -1,12 +1,12 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT } from "@d-engine/harness";
-import { buildOf, commitOf } from "../../versions/old-build.js";
-import { Journal } from "../journal.js";
-import { type ApplicationOptions, JUDGED_MINUTES_MIN } from "./application-plan.js";
-import { applicationReport } from "./application-report.js";
-import { ApplicationRound } from "./application-round.js";
-import type { ShopEvent } from "./shop-events.js";
+import { ROOT } from "../../../../harness/index.ts";
+import { buildOf, commitOf } from "../../versions/old-build.ts";
+import { Journal } from "../journal.ts";
+import { type ApplicationOptions, JUDGED_MINUTES_MIN } from "./application-plan.ts";
+import { applicationReport } from "./application-report.ts";
+import { ApplicationRound } from "./application-round.ts";
+import type { ShopEvent } from "./shop-events.ts";
 
 /** The last release, 0.5.0. */
 const oldRelease = "514066ae";

@@ -1,6 +1,6 @@
-import type { Usage } from "../../leaks/read-usage.js";
-import type { Event, Stamped } from "../journal.js";
-import type { Incident, Order } from "./application-plan.js";
+import type { Usage } from "../../leaks/read-usage.ts";
+import type { Event, Stamped } from "../journal.ts";
+import type { Incident, Order } from "./application-plan.ts";
 
 /** A balance, and how many of its owner's orders have reached each stage. */
 export interface Account {

@@ -1,16 +1,16 @@
 import { join } from "node:path";
-import { machineMs } from "@d-engine/harness";
 import type { SharedEngine } from "d-engine";
 import type * as Console from "d-engine/console";
 import type { Schedule } from "d-engine/coordination";
-import { readUsage } from "../../leaks/read-usage.js";
-import { diskBytes } from "../../soak/disk-bytes.js";
-import { times } from "../draws.js";
-import { permanentKey } from "../features/actor.js";
-import { Journal } from "../journal.js";
-import { ACCOUNTS, type Order, PRODUCTS } from "./application-plan.js";
-import { type Login, Shop, versionOf } from "./shop.js";
-import type { Account, ShopEvent, StoreSample } from "./shop-events.js";
+import { machineMs } from "../../../../harness/index.ts";
+import { readUsage } from "../../leaks/read-usage.ts";
+import { diskBytes } from "../../soak/disk-bytes.ts";
+import { times } from "../draws.ts";
+import { permanentKey } from "../features/actor.ts";
+import { Journal } from "../journal.ts";
+import { ACCOUNTS, type Order, PRODUCTS } from "./application-plan.ts";
+import { type Login, Shop, versionOf } from "./shop.ts";
+import type { Account, ShopEvent, StoreSample } from "./shop-events.ts";
 
 /** The calls that a process of the shop serves, for its customers and for its operator. */
 export class ShopProcess {

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { EngineClient } from "d-engine";
 import type * as Coordination from "d-engine/coordination";
 import type * as Jobs from "d-engine/jobs";
-import { times } from "../draws.js";
-import type { Journal } from "../journal.js";
-import { ACCOUNTS, type Order, PRODUCTS, TICK_SECONDS } from "./application-plan.js";
-import { type Account, emptyAccount, type ShopEvent } from "./shop-events.js";
+import { times } from "../draws.ts";
+import type { Journal } from "../journal.ts";
+import { ACCOUNTS, type Order, PRODUCTS, TICK_SECONDS } from "./application-plan.ts";
+import { type Account, emptyAccount, type ShopEvent } from "./shop-events.ts";
 
 export interface Login {
   readonly token: string;

@@ -1,9 +1,9 @@
 import type { EngineClient } from "d-engine";
 import type { Transaction, transact } from "d-engine/coordination";
 import type { BatchJob, JobInfo, Queue, QueueSettings, Worker, WorkOptions } from "d-engine/jobs";
-import { keyOf, type Rule } from "./feature-events.js";
-import type { WorkerPlan } from "./feature-plan.js";
-import { optionsOf, QUEUES, type QueueName, type Script } from "./script.js";
+import { keyOf, type Rule } from "./feature-events.ts";
+import type { WorkerPlan } from "./feature-plan.ts";
+import { optionsOf, QUEUES, type QueueName, type Script } from "./script.ts";
 import {
   PLANNED,
   PlainRun,
@@ -11,8 +11,8 @@ import {
   ScriptRun,
   type Site,
   writeEffect,
-} from "./script-run.js";
-import { JOBS_ROOT, readChanges, type StoreChange } from "./store-history.js";
+} from "./script-run.ts";
+import { JOBS_ROOT, readChanges, type StoreChange } from "./store-history.ts";
 
 export interface ActorSetup {
   readonly client: EngineClient;

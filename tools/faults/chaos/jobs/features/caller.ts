@@ -1,9 +1,9 @@
-import { type Calls, Prng } from "@d-engine/harness";
-import { logUniformInteger } from "../draws.js";
-import type { Actor } from "./actor.js";
-import { type FeatureEvent, keyOf } from "./feature-events.js";
-import type { FeaturePlan, Task } from "./feature-plan.js";
-import type { JournalIndex } from "./journal-index.js";
+import { type Calls, Prng } from "../../../../harness/index.ts";
+import { logUniformInteger } from "../draws.ts";
+import type { Actor } from "./actor.ts";
+import { type FeatureEvent, keyOf } from "./feature-events.ts";
+import type { FeaturePlan, Task } from "./feature-plan.ts";
+import type { JournalIndex } from "./journal-index.ts";
 import {
   type ChildrenOperation,
   childName,
@@ -12,7 +12,7 @@ import {
   type QueueName,
   type Script,
   signalsOf,
-} from "./script.js";
+} from "./script.ts";
 
 /** What a `Caller` needs from its round. */
 export interface CallerSetup {

@@ -1,8 +1,8 @@
-import { type EntryOf, type Finding, keyOf } from "./feature-events.js";
-import type { JournalIndex } from "./journal-index.js";
-import { childName, type QueueName, resultOf, type Script } from "./script.js";
-import { labelOf } from "./script-run.js";
-import { append, type Claim, isFinished, type Life, type StoreHistory } from "./store-history.js";
+import { type EntryOf, type Finding, keyOf } from "./feature-events.ts";
+import type { JournalIndex } from "./journal-index.ts";
+import { childName, type QueueName, resultOf, type Script } from "./script.ts";
+import { labelOf } from "./script-run.ts";
+import { append, type Claim, isFinished, type Life, type StoreHistory } from "./store-history.ts";
 
 export interface Evidence {
   readonly journal: JournalIndex;

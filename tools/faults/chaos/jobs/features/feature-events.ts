@@ -1,5 +1,5 @@
-import type { Stamped } from "../journal.js";
-import type { QueueName } from "./script.js";
+import type { Stamped } from "../journal.ts";
+import type { QueueName } from "./script.ts";
 
 /** One run of a handler. */
 export interface OfRun {

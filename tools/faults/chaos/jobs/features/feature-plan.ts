@@ -1,6 +1,6 @@
-import { Prng } from "@d-engine/harness";
 import type { QueueSettings } from "d-engine/jobs";
-import { times } from "../draws.js";
+import { Prng } from "../../../../harness/index.ts";
+import { times } from "../draws.ts";
 import {
   DAY_MS,
   type Operation,
@@ -9,7 +9,7 @@ import {
   type QueueName,
   type Script,
   ScriptWriter,
-} from "./script.js";
+} from "./script.ts";
 
 export interface FeatureOptions {
   readonly seed: number;

@@ -1,8 +1,8 @@
-import type { Violation } from "../history.js";
-import { failuresOf, type RoundReport } from "../round-report.js";
-import { checkFeatures, type Evidence } from "./check-features.js";
-import { type Finding, RULES } from "./feature-events.js";
-import type { StoreHistory } from "./store-history.js";
+import type { Violation } from "../history.ts";
+import { failuresOf, type RoundReport } from "../round-report.ts";
+import { checkFeatures, type Evidence } from "./check-features.ts";
+import { type Finding, RULES } from "./feature-events.ts";
+import type { StoreHistory } from "./store-history.ts";
 
 /** Every plan reaches these, however its timing turns out. */
 const floors = ["steps", "replays", "signals", "children", "failures", "retries"] as const;

@@ -1,14 +1,14 @@
-import type { Calls } from "@d-engine/harness";
-import { RoundControl } from "../round-control.js";
-import type { RoundReport } from "../round-report.js";
-import type { Actor } from "./actor.js";
-import { Caller } from "./caller.js";
-import { type FeatureEntry, type FeatureEvent, RULES } from "./feature-events.js";
-import type { Fault, FeaturePlan } from "./feature-plan.js";
-import { featureReportOf } from "./feature-report.js";
-import { JournalIndex } from "./journal-index.js";
-import { PLAIN, QUEUES } from "./script.js";
-import { StoreHistory } from "./store-history.js";
+import type { Calls } from "../../../../harness/index.ts";
+import { RoundControl } from "../round-control.ts";
+import type { RoundReport } from "../round-report.ts";
+import type { Actor } from "./actor.ts";
+import { Caller } from "./caller.ts";
+import { type FeatureEntry, type FeatureEvent, RULES } from "./feature-events.ts";
+import type { Fault, FeaturePlan } from "./feature-plan.ts";
+import { featureReportOf } from "./feature-report.ts";
+import { JournalIndex } from "./journal-index.ts";
+import { PLAIN, QUEUES } from "./script.ts";
+import { StoreHistory } from "./store-history.ts";
 
 /** Real processes, or a simulation. */
 export interface Stage {

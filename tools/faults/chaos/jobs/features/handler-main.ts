@@ -1,8 +1,8 @@
 // The handler file of the workers that run their jobs in threads or child processes.
 import type { Job } from "d-engine/jobs";
-import { type IsolatedSetup, processSite, SETUP_VARIABLE } from "./process-site.js";
-import type { Script } from "./script.js";
-import { ScriptRun } from "./script-run.js";
+import { type IsolatedSetup, processSite, SETUP_VARIABLE } from "./process-site.ts";
+import type { Script } from "./script.ts";
+import { ScriptRun } from "./script-run.ts";
 
 const setup = JSON.parse(process.env[SETUP_VARIABLE]!) as IsolatedSetup;
 const site = { ...processSite(setup), crash: () => process.exit(1) };

@@ -1,5 +1,5 @@
-import type { EntryOf, FeatureEntry } from "./feature-events.js";
-import { append } from "./store-history.js";
+import type { EntryOf, FeatureEntry } from "./feature-events.ts";
+import { append } from "./store-history.ts";
 
 /** The journal of a round, with the entries of handlers by job or operation. */
 export class JournalIndex {

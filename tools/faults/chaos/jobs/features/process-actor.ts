@@ -2,9 +2,9 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { SharedEngine } from "d-engine";
 import type * as Coordination from "d-engine/coordination";
-import type { ParticipantSetup } from "../participant-process.js";
-import { Actor } from "./actor.js";
-import { type IsolatedSetup, processSite, SETUP_VARIABLE } from "./process-site.js";
+import type { ParticipantSetup } from "../participant-process.ts";
+import { Actor } from "./actor.ts";
+import { type IsolatedSetup, processSite, SETUP_VARIABLE } from "./process-site.ts";
 
 /** The actor of a real process. */
 export class ProcessActor extends Actor {
@@ -22,7 +22,7 @@ export class ProcessActor extends Actor {
       transact: (load("d-engine/coordination") as typeof Coordination).transact,
       handlerFile(queue) {
         process.env[SETUP_VARIABLE] = JSON.stringify({ ...setup, queue } satisfies IsolatedSetup);
-        return pathToFileURL(join(import.meta.dirname, "handler-main.js"));
+        return pathToFileURL(join(import.meta.dirname, "handler-main.ts"));
       },
     });
     this.#engine = engine;

@@ -2,10 +2,10 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Journal } from "../journal.js";
-import type { FeatureEvent } from "./feature-events.js";
-import type { QueueName } from "./script.js";
-import type { Site } from "./script-run.js";
+import { Journal } from "../journal.ts";
+import type { FeatureEvent } from "./feature-events.ts";
+import type { QueueName } from "./script.ts";
+import type { Site } from "./script-run.ts";
 
 export interface SiteSetup {
   readonly build: string;

@@ -1,15 +1,15 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { machineMs } from "@d-engine/harness";
-import { Crew } from "../crew.js";
-import { Journal } from "../journal.js";
-import type { ParticipantProcess, RoundSetup } from "../participant-process.js";
-import type { RoundReport } from "../round-report.js";
-import type { FeatureEntry, FeatureEvent } from "./feature-events.js";
-import { drawFeaturePlan, type Fault, type FeatureOptions } from "./feature-plan.js";
-import { FeatureRound, type Stage } from "./feature-round.js";
-import type { ProcessActor } from "./process-actor.js";
-import { repairedPath } from "./process-site.js";
+import { machineMs } from "../../../../harness/index.ts";
+import { Crew } from "../crew.ts";
+import { Journal } from "../journal.ts";
+import type { ParticipantProcess, RoundSetup } from "../participant-process.ts";
+import type { RoundReport } from "../round-report.ts";
+import type { FeatureEntry, FeatureEvent } from "./feature-events.ts";
+import { drawFeaturePlan, type Fault, type FeatureOptions } from "./feature-plan.ts";
+import { FeatureRound, type Stage } from "./feature-round.ts";
+import type { ProcessActor } from "./process-actor.ts";
+import { repairedPath } from "./process-site.ts";
 
 /** Plays the round `features` with real processes, which are all gone when this resolves. */
 export async function runFeatureRound(setup: RoundSetup<FeatureOptions>): Promise<RoundReport> {

@@ -1,7 +1,7 @@
-import { Prng } from "@d-engine/harness";
 import type { Transaction } from "d-engine/coordination";
 import type * as Jobs from "d-engine/jobs";
-import { type FeatureEvent, keyOf } from "./feature-events.js";
+import { Prng } from "../../../../harness/index.ts";
+import { type FeatureEvent, keyOf } from "./feature-events.ts";
 import {
   type ChildrenOperation,
   childrenOf,
@@ -10,7 +10,7 @@ import {
   resultOf,
   type Script,
   signalsOf,
-} from "./script.js";
+} from "./script.ts";
 
 /** What a handler needs from the process, thread or simulation in which it runs. */
 export interface Site {

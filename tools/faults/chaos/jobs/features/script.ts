@@ -1,6 +1,6 @@
-import { Prng } from "@d-engine/harness";
 import type { JobOptions } from "d-engine/jobs";
-import { logUniformInteger, times } from "../draws.js";
+import { Prng } from "../../../../harness/index.ts";
+import { logUniformInteger, times } from "../draws.ts";
 
 /** Planned jobs go to `main`, and those with a `dedupe` key to `sync`. `batch` runs in batches. */
 export const QUEUES = ["main", "side", "batch", "sync"] as const;

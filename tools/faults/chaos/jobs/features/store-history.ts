@@ -1,6 +1,6 @@
 import type { EngineClient } from "d-engine";
-import type { QueueName, Script } from "./script.js";
-import { EFFECTS } from "./script-run.js";
+import type { QueueName, Script } from "./script.ts";
+import { EFFECTS } from "./script-run.ts";
 
 export const JOBS_ROOT = "_coordination/jobs/";
 

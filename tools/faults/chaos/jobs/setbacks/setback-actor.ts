@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { assertNever } from "@d-engine/core";
 import type { EngineClient } from "d-engine";
 import type * as Jobs from "d-engine/jobs";
-import { type Event, Journal } from "../journal.js";
-import type { SetbackPlan } from "./setback-plan.js";
+import { assertNever } from "../../../../../src/base/invariant.ts";
+import { type Event, Journal } from "../journal.ts";
+import type { SetbackPlan } from "./setback-plan.ts";
 
 /** The data of a job, which says what its handler does. */
 export type Task =

@@ -1,4 +1,4 @@
-import { Prng } from "@d-engine/harness";
+import { Prng } from "../../../../harness/index.ts";
 
 /** Rounds in which `queue()` must get over a crash loop, or over steps that fill the store. */
 export const SETBACK_ROUNDS = ["crashes", "steps"] as const;

@@ -1,14 +1,14 @@
 import { mkdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { machineMs } from "@d-engine/harness";
-import { Crew } from "../crew.js";
-import { times } from "../draws.js";
-import { Journal, type Stamped } from "../journal.js";
-import type { ParticipantProcess, RoundSetup } from "../participant-process.js";
-import { RoundControl } from "../round-control.js";
-import { failuresOf, type RoundReport } from "../round-report.js";
-import type { SetbackActor, SetbackEvent, Task } from "./setback-actor.js";
-import { drawSetbackPlan, type SetbackOptions, type SetbackPlan } from "./setback-plan.js";
+import { machineMs } from "../../../../harness/index.ts";
+import { Crew } from "../crew.ts";
+import { times } from "../draws.ts";
+import { Journal, type Stamped } from "../journal.ts";
+import type { ParticipantProcess, RoundSetup } from "../participant-process.ts";
+import { RoundControl } from "../round-control.ts";
+import { failuresOf, type RoundReport } from "../round-report.ts";
+import type { SetbackActor, SetbackEvent, Task } from "./setback-actor.ts";
+import { drawSetbackPlan, type SetbackOptions, type SetbackPlan } from "./setback-plan.ts";
 
 /** How long a round waits for the next sign of progress. */
 const quietMsMax = 45_000;

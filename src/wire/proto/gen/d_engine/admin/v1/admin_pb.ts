@@ -6,8 +6,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { LogId, NodeRole } from "../../../common_pb.js";
-import { file_common } from "../../../common_pb.js";
+import { type LogId, type NodeRole, file_common } from "../../../common_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

@@ -8,8 +8,7 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { AuthChange, AuthRight } from "../../kv/v1/command_pb.js";
-import { file_d_engine_kv_v1_command } from "../../kv/v1/command_pb.js";
+import { type AuthChange, type AuthRight, file_d_engine_kv_v1_command } from "../../kv/v1/command_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

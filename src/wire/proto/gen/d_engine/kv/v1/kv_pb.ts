@@ -7,10 +7,8 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { ReadConsistencyPolicy } from "../../../client/client_api_pb.js";
-import { file_client_client_api } from "../../../client/client_api_pb.js";
-import type { KeyValue, Query, QueryResultSchema } from "./command_pb.js";
-import { file_d_engine_kv_v1_command } from "./command_pb.js";
+import { type ReadConsistencyPolicy, file_client_client_api } from "../../../client/client_api_pb.ts";
+import { type KeyValue, type Query, type QueryResultSchema, file_d_engine_kv_v1_command } from "./command_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

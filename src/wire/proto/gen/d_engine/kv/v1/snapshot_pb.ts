@@ -8,8 +8,7 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { AuthRight } from "./command_pb.js";
-import { file_d_engine_kv_v1_command } from "./command_pb.js";
+import { type AuthRight, file_d_engine_kv_v1_command } from "./command_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

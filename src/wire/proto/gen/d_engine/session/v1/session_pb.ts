@@ -20,8 +20,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { KvEntry, ReadConsistencyPolicy } from "../../../client/client_api_pb.js";
-import { file_client_client_api } from "../../../client/client_api_pb.js";
+import { type KvEntry, type ReadConsistencyPolicy, file_client_client_api } from "../../../client/client_api_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

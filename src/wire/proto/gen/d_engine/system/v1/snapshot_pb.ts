@@ -7,8 +7,7 @@
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { LogId, NodeStatus } from "../../../common_pb.js";
-import { file_common } from "../../../common_pb.js";
+import { type LogId, type NodeStatus, file_common } from "../../../common_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**

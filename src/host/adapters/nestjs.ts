@@ -1,2 +1,0 @@
-/** Re-exports `@d-engine/adapters/nestjs` from the main package. */
-export * from "@d-engine/adapters/nestjs";

@@ -1,2 +1,0 @@
-/** Re-exports `@d-engine/testing` from the main package. */
-export * from "@d-engine/testing";
