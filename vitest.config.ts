@@ -1,32 +1,29 @@
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
-import { compiledModules, fromCompiled } from "./tools/checks/compiled-sources.ts";
 import { failedTests } from "./tools/checks/failed-tests.ts";
 import { LongestFirst } from "./tools/checks/longest-first.ts";
 import { SlowBuilds } from "./tools/checks/slow-builds.ts";
-import { GROUPS, PRODUCT_TESTS } from "./tools/checks/test-groups.ts";
+import { GROUPS, PRODUCT_TESTS, testsByGroup } from "./tools/checks/test-groups.ts";
 
-// Tests import workspace packages from source, so a stale build is never tested.
-const conditions = ["d-engine-source", "node", "import", "default"];
-const fromSource = {
-  resolve: { conditions },
-  ssr: { resolve: { conditions } },
-  oxc: { include: /\.[cm]?ts$/ },
-};
+const root = import.meta.dirname.replaceAll("\\", "/");
 
-/** Workers apply the conditions to `require` too, and `pg` fails to load under "import". */
-function forRequire({ resolve }: { resolve: { conditions: string[] } }) {
-  return { ssr: { resolve: { conditions: resolve.conditions.filter((one) => one !== "import") } } };
-}
+// Keeps each source file without its types, for all workers and the programs that they start.
+process.env.NODE_COMPILE_CACHE ??= join(root, ".tmp", "compile-cache");
+
+/** Node.js loads these itself. Vitest would turn every use of an import into a call. */
+const external = [
+  /\/lib\/.*\.cjs$/,
+  new RegExp(`^${RegExp.escape(root)}/src/.*(?<!\\.test)\\.ts$`),
+];
 
 const setupFiles = [
   "tools/checks/isolate-tests.ts",
   "tools/checks/equal-bytes.ts",
   "tools/checks/seed-properties.ts",
 ];
-/** Node.js loads the shipped build itself, without a transform. */
-const shipped = /\/lib\/.*\.cjs$/;
 const shared = {
   setupFiles: [...setupFiles, "tools/harness/test-environment.ts"] as string[],
+  globalSetup: ["tools/checks/code-cache/global-setup.ts"] as string[],
   pool: "forks",
   testTimeout: 60_000,
   // Poll long enough for a busy machine.
@@ -34,7 +31,7 @@ const shared = {
   hookTimeout: 120_000,
   // Tests keep no state in modules, so each worker can load them once.
   isolate: false,
-  server: { deps: { external: [shipped, compiledModules] as RegExp[] } },
+  server: { deps: { external } },
   // These tests often wait, but a node that is starved for an election timeout loses leadership.
   maxWorkers: 3,
   maxConcurrency: 3,
@@ -49,7 +46,8 @@ const execArgv = [
 
 const settings = {
   unit: {
-    setupFiles,
+    setupFiles: [...setupFiles, "tools/checks/unit-needs.ts"],
+    globalSetup: [],
     // The default is one less than the CPU count, which wastes half of a two-core machine.
     maxWorkers: "100%",
     maxConcurrency: 5,
@@ -61,33 +59,24 @@ const settings = {
   long: { isolate: true, maxWorkers: 2, maxConcurrency: 2, testTimeout: 300_000, execArgv },
 };
 
-const groups = Object.entries({ unit: ["**/*.test.ts"], ...GROUPS });
-const ignored = ["**/node_modules/**", "**/dist/**", ".tmp/**", ".chaos/**"];
-
 /**
- * The npm scripts build first, and pass a mode. `compiled` loads that build, which saves much of the CPU
- * time. So does `quick`, the mode of `npm test`, which takes only some files of `processes`.
+ * The npm scripts pass a mode. `group` leaves out the slow builds whose paths are unchanged. So does
+ * `quick`, the mode of `npm test`, which takes only some files of `processes`.
  */
 export default defineConfig(({ mode }) => {
-  const isBuilt = mode === "compiled" || mode === "quick";
-  const slowBuilds = isBuilt ? new SlowBuilds() : undefined;
+  const slowBuilds = mode === "group" || mode === "quick" ? new SlowBuilds() : undefined;
+  const tests = testsByGroup();
   return {
     test: {
       reporters: ["default", failedTests, ...(slowBuilds ? [slowBuilds] : [])],
-      globalSetup: isBuilt ? ["tools/checks/code-cache/global-setup.ts"] : [],
       sequence: { sequencer: LongestFirst },
-      projects: groups.map(([name, include], at) => ({
-        ...fromSource,
-        ...(isBuilt && fromCompiled),
-        ...(name === "interop" && forRequire(isBuilt ? fromCompiled : fromSource)),
+      projects: GROUPS.map((name, at) => ({
         test: {
           ...shared,
-          ...settings[name as keyof typeof settings],
+          ...settings[name],
           name,
-          include: mode === "quick" && name === "processes" ? PRODUCT_TESTS : include,
+          include: mode === "quick" && name === "processes" ? PRODUCT_TESTS : tests[name],
           exclude: [
-            ...ignored,
-            ...groups.slice(at + 1).flatMap(([, later]) => later),
             ...(slowBuilds?.leftOut ?? []),
             // `.ci/run` sets this if `npm test` has just passed them.
             ...(process.env.WITHOUT_PRODUCT_TESTS ? PRODUCT_TESTS : []),

@@ -20,9 +20,6 @@ has_tracer() {
 has_zsh() {
   command -v zsh > /dev/null
 }
-has_wine() {
-  command -v wine > /dev/null && command -v ld > /dev/null
-}
 # etcd, to compare responses with, and programs that use it.
 etcd_packages=(etcd-server etcd-client python3-etcd3 python3-etcd patroni postgresql)
 has_etcd_programs() {
@@ -114,7 +111,6 @@ debian_tools() {
   tools_for "the alerts for jobs" has_prometheus prometheus
   tools_for "the model of data directories" has_spin spin gcc libc6-dev
   tools_for "the README in zsh" has_zsh zsh
-  tools_for "Windows under Wine" has_wine wine wine64 binutils
   tools_for "interop with Go" has_go_grpc golang-google-grpc-dev golang-google-protobuf-dev
 }
 install_tools() {

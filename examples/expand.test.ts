@@ -1,3 +1,4 @@
+// @group interop
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, it } from "vitest";

@@ -9,7 +9,7 @@ const program = fileURLToPath(
   new URL("../../../tools/faults/chaos/dist/failover/main.js", import.meta.url),
 );
 
-/** The fields that we read from `npm run failover -- --json`. */
+/** The fields that we read from `npm run faults -- failover --json`. */
 interface FailoverReport {
   readonly electionTimeoutMs: number;
   readonly acknowledged: number;

@@ -1,3 +1,4 @@
+// @group interop
 /**
  * Tests whether a lock stays exclusive under network and node faults.
  *

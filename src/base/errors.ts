@@ -138,7 +138,7 @@ export class EngineError extends Error {
 }
 
 // A program may load several copies of this class, for example from `d-engine` and
-// `@d-engine/client`. Subclasses inherit this function but use the normal prototype check.
+// `d-engine/client`. Subclasses inherit this function but use the normal prototype check.
 Object.defineProperty(EngineError, Symbol.hasInstance, {
   value(this: typeof EngineError, value: unknown): boolean {
     if (this === EngineError && isEngineError(value)) return true;

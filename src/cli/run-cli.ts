@@ -1,5 +1,5 @@
-import { createRequire } from "node:module";
 import { Command, CommanderError } from "commander";
+import { VERSION } from "../member/server/version.ts";
 import { type CliIo, escapingIo } from "./cli-io.ts";
 import { addAuthCommand } from "./commands/auth.ts";
 import { addCasCommand } from "./commands/cas.ts";
@@ -84,7 +84,7 @@ export async function runCli(args: readonly string[], streams: CliIo): Promise<E
   if (args[0] === "etcd" && args[1] === "serve") {
     await finish("serves", { json: false }, async () => {
       const { serveAsEtcd } = await import("./etcd/serve/serve.ts");
-      return await serveAsEtcd(args.slice(2), io, version());
+      return await serveAsEtcd(args.slice(2), io, VERSION);
     });
     return exitCode;
   }
@@ -110,7 +110,7 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
     .description(
       "Locks, leader election, schedules, jobs and a strongly consistent key-value store. Runs a node, or connects to one.",
     )
-    .version(version())
+    .version(VERSION)
     .showHelpAfterError("(use --help to see all options)")
     .addHelpText("after", EXIT_CODES)
     .exitOverride()
@@ -158,9 +158,4 @@ export function buildProgram(io: CliIo, finish: Finish): Command {
     if (command.registeredArguments.length > 0) command.configureOutput({ outputError });
   }
   return program;
-}
-
-function version(): string {
-  const manifest = createRequire(import.meta.url)("#package.json");
-  return (manifest as { readonly version: string }).version;
 }

@@ -75,7 +75,6 @@ export { SESSION_DEFAULTS, type SessionOptions } from "./api/sessions/session-op
 export type { KeyRecord, Watch, WatchBatch, WatchEvent, WatchOptions } from "./api/watch-types.ts";
 export { CONNECT_DEFAULTS, type ConnectOptions } from "./connections/connect-options.ts";
 export type { CredentialOptions } from "./connections/credentials.ts";
-export * from "./legacy/index.ts";
 export { connectAdmin } from "./remote/admin/remote-admin.ts";
 export { connectAuth } from "./remote/admin/remote-auth.ts";
 export { connect, connectLazily } from "./remote/connect.ts";

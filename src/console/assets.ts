@@ -7,14 +7,14 @@ export interface Asset {
   readonly body: string;
 }
 
-/** The module that `tools/build/console-page.mjs` generates. */
+/** The module that `tools/build/one-package/console-page.mjs` generates. */
 export interface PageFiles {
   readonly html: string;
   /** Keyed by a name that includes the hash of the content. */
   readonly assets: ReadonlyMap<string, Asset>;
 }
 
-/** Loads the page's files. The all-in-one package turns the call below into a plain `require`. */
+/** Loads the page's files. The build turns the call below into a plain `require`. */
 export function loadPageFiles(): PageFiles {
   try {
     return createRequire(import.meta.url)("#page-files");

@@ -1,3 +1,4 @@
+// @group long
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

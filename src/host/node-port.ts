@@ -19,7 +19,6 @@ import { streamLimitsByMemory } from "../member/server/wire/limits.ts";
 import { usableListenAddress } from "../member/server/wire/listen-address.ts";
 import type { Listener } from "../member/server/wire/listeners.ts";
 import { parseHostPort } from "../wire/rpc/endpoints.ts";
-import { loadEtcd } from "./load-etcd.ts";
 
 /** A node's network settings. */
 export interface PortConfig {
@@ -241,7 +240,7 @@ async function etcdOver(
   node: Pick<EtcdSetup, "node" | "isSecure" | "limits" | "profileOf" | "corsOrigins">,
   pages: EtcdPages,
 ): Promise<(member: Omit<EtcdSetup, keyof typeof node>) => EtcdApi> {
-  const { etcdApi } = await loadEtcd();
+  const { etcdApi } = await import("../etcd/index.ts");
   return (member) => {
     const api = etcdApi({ ...node, ...member });
     Object.assign(pages, api.pages);

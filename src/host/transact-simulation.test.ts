@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import { repeats } from "../../tools/checks/thorough.ts";
 import { isEngineError } from "../base/errors.ts";

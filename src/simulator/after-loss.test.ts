@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { Cluster } from "./cluster/cluster.ts";
 import { Run } from "./run.ts";

@@ -11,7 +11,7 @@ import {
 
 const usage = `Checks whether a recorded history is linearizable.
 
-Usage: npm run check-history -- FILE [options]
+Usage: npm run faults -- check-history FILE [options]
   --answered-min N  minimum number of completed operations (${LINEARIZABILITY_DEFAULTS.answeredMin})
   --writes-min N    minimum number of acknowledged writes (${LINEARIZABILITY_DEFAULTS.writesMin})
   --reads-min N     minimum number of completed reads (${LINEARIZABILITY_DEFAULTS.readsMin})

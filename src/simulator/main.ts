@@ -14,7 +14,7 @@ import { shrinkPlan } from "./swarm/shrink-plan.ts";
 
 const usage = `Runs in-memory clusters under seeded random faults, and checks their invariants.
 
-Usage: npm run simulate -- [options]
+Usage: npm run faults -- simulate [options]
 
   --seeds A..B     run seeds A to B, inclusive (default 1..200)
   --seed N         run one seed
@@ -79,7 +79,7 @@ async function main(): Promise<number> {
   if (values.fresh !== undefined) {
     const first = values.change === undefined ? freshSeed() : seedOfChange(values.change);
     const last = first + count("--fresh", values.fresh) - 1;
-    console.log(`fresh seeds: npm run simulate -- --seeds ${first}..${last}`);
+    console.log(`fresh seeds: npm run faults -- simulate --seeds ${first}..${last}`);
     const shouldRun = (seed: number) => seed <= last;
     return await runRange({ ...manner, first, shouldRun, total: last - first + 1 });
   }
@@ -218,7 +218,7 @@ async function explain({ seed, violation }: SeedOutcome, focus: Focus): Promise<
   const plan = PLANS[focus](seed);
   console.log(failureReport(await runPlan(plan, { tailLines: reportedEvents })));
   console.log(
-    `to reproduce: npm run simulate -- --seed ${seed} --focus ${focus}\nlooking for a smaller plan …`,
+    `to reproduce: npm run faults -- simulate --seed ${seed} --focus ${focus}\nlooking for a smaller plan …`,
   );
   const small = await shrinkPlan(plan, async (candidate) => {
     const result = await runPlan(candidate);
@@ -229,7 +229,7 @@ async function explain({ seed, violation }: SeedOutcome, focus: Focus): Promise<
   const file = `${directory}/seed-${seed}.json`;
   writeFileSync(file, `${JSON.stringify(small, undefined, 2)}\n`);
   console.log(failureReport(await runPlan(small, { tailLines: reportedEvents })));
-  console.log(`to replay the smaller plan: npm run simulate -- --replay ${file}`);
+  console.log(`to replay the smaller plan: npm run faults -- simulate --replay ${file}`);
 }
 
 /** Prints a one-line progress report. */

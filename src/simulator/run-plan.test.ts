@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { type RunResult, runPlan } from "./run-plan.ts";
 import { drawDirectoryPlan } from "./swarm/directory-plan.ts";
@@ -26,7 +27,7 @@ describe("runPlan", () => {
     expect((await runPlan(copy)).eventHash).toBe((await resultOf(12)).eventHash);
   });
 
-  // CI runs fresh seeds for each change with `npm run simulate`.
+  // CI runs fresh seeds for each change with `npm run faults -- simulate`.
   it.each([11, 12, 14])("maintains all invariants under the faults of seed %i", async (seed) => {
     const result = await resultOf(seed);
     expect(result.violation, result.tail.join("\n")).toBeUndefined();

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { isEngineError } from "../base/errors.ts";
 import { FAULT_CLASSES } from "./faults/fault-class.ts";

@@ -1,3 +1,4 @@
+// @group interop
 import { createServer } from "node:http";
 import * as fc from "fast-check";
 import { Server } from "socket.io";

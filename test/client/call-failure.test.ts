@@ -1,3 +1,4 @@
+// @group processes
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
 import { failureOfStatus } from "../../src/client/protocol/call-failure.ts";

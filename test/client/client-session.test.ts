@@ -1,3 +1,4 @@
+// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { EngineError } from "../../src/base/errors.ts";
 import type { ClientSession, RemoteClient } from "../../src/client/index.ts";

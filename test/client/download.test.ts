@@ -1,3 +1,4 @@
+// @group processes
 import { createHash } from "node:crypto";
 import { Server, ServerCredentials, type ServerWritableStream, status } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";

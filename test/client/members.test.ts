@@ -1,3 +1,4 @@
+// @group processes
 import { expect, it } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
 import { connectAdmin } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { OperationLink } from "../../src/client/connections/operations/operation-link.ts";
 import { PROXY_LIMITS } from "../../src/client/connections/request-limits.ts";

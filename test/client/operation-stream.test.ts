@@ -1,3 +1,4 @@
+// @group processes
 import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {

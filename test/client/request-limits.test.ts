@@ -1,3 +1,4 @@
+// @group processes
 import { expect, it, onTestFinished } from "vitest";
 import { nodeChannel, socketPorts } from "../../src/client/connections/default-ports.ts";
 import { isProxied, NO_LIMITS } from "../../src/client/connections/request-limits.ts";

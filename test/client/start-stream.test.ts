@@ -1,3 +1,4 @@
+// @group processes
 import { Server, ServerCredentials, type ServerDuplexStream, status } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CONNECT_DEFAULTS } from "../../src/client/connections/connect-options.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { isEngineError } from "../../src/base/errors.ts";
 import { connect, type RemoteClient, type WatchEvent } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import type { RemoteClient } from "../../src/client/index.ts";
 import type { WatchInput } from "../../src/client/protocol/watch-messages.ts";

@@ -130,7 +130,7 @@ describe("a snapshot file", () => {
   it("is readable by protoc", (context) => {
     const hasProtoc = spawnSync("protoc", ["--version"]).status === 0;
     context.skip(!hasProtoc, "protoc is not installed");
-    const proto = fileURLToPath(new URL("../../proto/proto", import.meta.url));
+    const proto = fileURLToPath(new URL("../../packages/proto/proto", import.meta.url));
     const args = [`--proto_path=${proto}`, "--decode=d_engine.common.Snapshot", "common.proto"];
     const text = execFileSync("protoc", args, { input: encoded(sample), encoding: "utf8" });
     expect(text).toContain("version_low: 1\n");

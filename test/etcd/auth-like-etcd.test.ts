@@ -1,3 +1,4 @@
+// @group interop
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { Auth } from "../../src/wire/proto/etcd.ts";

@@ -12,7 +12,7 @@ import { EtcdChannel } from "./etcd-channel.ts";
 export const hasEtcd = spawnSync("etcd", ["--version"]).status === 0;
 
 /** etcd 3.6, which the differential tests compare with. `npm run etcd-reference` builds it. */
-const reference = join(import.meta.dirname, "../../../.tmp/etcd-reference/etcd");
+const reference = join(import.meta.dirname, "../../.tmp/etcd-reference/etcd");
 export const hasReference = existsSync(reference);
 
 /** Runs etcdctl and returns its output. */

@@ -1,3 +1,4 @@
+// @group interop
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { readJsonRequest } from "../../src/etcd/json/json-requests.ts";

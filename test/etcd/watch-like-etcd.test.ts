@@ -1,3 +1,4 @@
+// @group interop
 import * as fc from "fast-check";
 import { expect, it, vi } from "vitest";
 import {

@@ -1,3 +1,4 @@
+// @group processes
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -5,7 +6,7 @@ import { expect, it } from "vitest";
 import { readyEngine, temporaryDirectory } from "./engine-in.ts";
 
 // This test runs the build output, so build first.
-const program = join(import.meta.dirname, "../../../tools/faults/awaited-calls-main.mjs");
+const program = join(import.meta.dirname, "../../tools/faults/awaited-calls-main.mjs");
 
 it.each([
   { name: "an engine", kind: "embedded", place: () => join(temporaryDirectory(), "data") },

@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { connect as connectHttp2, type IncomingHttpHeaders } from "node:http2";
 import { connect as connectTls } from "node:tls";

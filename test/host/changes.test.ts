@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { Changes } from "../../src/client/api/changes.ts";
 import { ScriptedLeaders } from "../../src/host/testing/leader-source.ts";

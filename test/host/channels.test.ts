@@ -1,3 +1,4 @@
+// @group processes
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";

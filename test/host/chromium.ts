@@ -13,8 +13,7 @@ export const hasChromium = executablePath !== undefined;
 
 /** The directory for screenshots. */
 const pictures =
-  process.env.D_ENGINE_SCREENSHOTS ??
-  join(import.meta.dirname, "..", "..", "..", ".tmp", "screenshots");
+  process.env.D_ENGINE_SCREENSHOTS ?? join(import.meta.dirname, "..", "..", ".tmp", "screenshots");
 
 /** A page in a headless browser with a fresh profile. */
 export interface Browser extends AsyncDisposable {

@@ -1,3 +1,4 @@
+// @group processes
 import { AsyncLocalStorage } from "node:async_hooks";
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
@@ -82,7 +83,7 @@ function usersOfBackground(...flags: string[]): string {
     const request = new (require("node:async_hooks").AsyncLocalStorage)();
     const start = () => require("./lib/framework.cjs").runInBackground("a", () => console.log(request.getStore()));
     request.run("ann", start).then(start);`;
-  const options = { cwd: join(import.meta.dirname, "../../.."), encoding: "utf8" } as const;
+  const options = { cwd: join(import.meta.dirname, "../.."), encoding: "utf8" } as const;
   return execFileSync(process.execPath, [...flags, "-e", program], options);
 }
 

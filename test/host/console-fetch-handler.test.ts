@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { Agent, createServer, request as send } from "node:http";
 import { text } from "node:stream/consumers";

@@ -1,3 +1,4 @@
+// @group interop
 import { once } from "node:events";
 import { createServer, request as forward, type Server } from "node:http";
 import { getRequestListener } from "@hono/node-server";
@@ -9,7 +10,6 @@ import { schedule, tryLock } from "../../src/coordination/index.ts";
 import { consoleFetchHandler, consoleHandler } from "../../src/host/console.ts";
 import { EmbeddedEngine } from "../../src/index.ts";
 import { queue } from "../../src/jobs/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { gate } from "../jobs/engine-bed.ts";
 import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
 import { base64 } from "./console-call.ts";
@@ -75,7 +75,6 @@ describe.skipIf(!hasChromium)("the console inside an application (needs Chromium
   }
 
   beforeAll(async () => {
-    await ensureBuilt(["src/console/web"]);
     engine = await EmbeddedEngine.startInMemory();
     const application = express()
       .use(openCors, express.json())

@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { createServer, type RequestListener } from "node:http";
 import { connect as connectHttp2, createServer as createHttp2Server } from "node:http2";
@@ -10,7 +11,6 @@ import type { StoreContext } from "../../src/console/api/call.ts";
 import { STORE_CALLS } from "../../src/console/api/calls.ts";
 import { consoleHandler } from "../../src/host/console.ts";
 import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "../../src/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { freePort } from "../../tools/harness/index.ts";
 import { base64, consoleCall } from "./console-call.ts";
 import { scratchFolder, small } from "./engine-processes.ts";
@@ -19,7 +19,6 @@ import { listenOn } from "./mounted-app.ts";
 
 let engine: EmbeddedEngine;
 beforeAll(async () => {
-  await ensureBuilt(["src/console/web"]);
   engine = await EmbeddedEngine.startInMemory();
   const run = (_: unknown, { withAdmin }: StoreContext) => withAdmin((admin) => admin.status());
   (STORE_CALLS as Map<string, unknown>).set("/api/admin", {

@@ -1,10 +1,10 @@
+// @group interop
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { tryLock, withLock } from "../../src/coordination/index.ts";
 import type { EmbeddedEngine } from "../../src/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { reportSkipped } from "../../tools/checks/interop/foreign-client.ts";
 import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
 import { type ThreeEngines, threeEngines } from "./three-engines.ts";
@@ -22,7 +22,6 @@ describe.skipIf(!hasChromium)("the console in a browser (needs Chromium)", () =>
   const dialogs: string[] = [];
 
   beforeAll(async () => {
-    await ensureBuilt(["src/console/web"]);
     folder = mkdtempSync(join(tmpdir(), "console-page-"));
     // On a busy machine, calls may have to wait for an election.
     const waits = { requestTimeoutMs: 60_000 };

@@ -1,3 +1,4 @@
+// @group processes
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -127,7 +128,7 @@ describe("a program that stops", () => {
         await engine.admin.backUp();
         await engine.client().put("b", "2");
       });`;
-    const library = join(import.meta.dirname, "../../../lib/index.cjs");
+    const library = join(import.meta.dirname, "../../lib/index.cjs");
     const settings = JSON.stringify({ backupTo, ...onlyOnRequest });
     await promisify(execFile)(process.execPath, ["-e", program, library, at("data"), settings]);
     expect(await restoredKeys({}, backupTo, at("new"))).toEqual({ a: "1", b: "2" });

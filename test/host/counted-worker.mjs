@@ -16,7 +16,7 @@ const { queue } = await import("../../lib/jobs.cjs");
 const engine = await SharedEngine.start({ dataDir: process.argv[2] });
 const client = engine.client();
 const jobs = queue(client, "counted");
-const lib = new URL("../../../lib/", import.meta.url).href;
+const lib = new URL("../../lib/", import.meta.url).href;
 const value = "v".repeat(100);
 
 const repeated = (operation) => async (count) => {

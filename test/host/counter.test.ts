@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";

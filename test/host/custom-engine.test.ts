@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { EmbeddedEngine, EngineError, type LogIndex, type StateMachine } from "../../src/index.ts";
 import { MemoryStorage } from "../../src/store/storage/memory/memory-storage.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { SharedEngine } from "../../src/index.ts";
 import { damagedStore } from "./damaged-store.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { EngineError } from "../../src/base/errors.ts";
 import { runCli } from "../../src/cli/run-cli.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { closeSync, cpSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
 import { basename, join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { expect, it } from "vitest";
 import { EmbeddedEngine } from "../../src/index.ts";
 import { defaultCacheBytes } from "../../src/member/server/settings/store-quota.ts";

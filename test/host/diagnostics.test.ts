@@ -1,3 +1,4 @@
+// @group processes
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";

@@ -1,3 +1,4 @@
+// @group processes
 import { existsSync, readFileSync } from "node:fs";
 import { Socket } from "node:net";
 import { join } from "node:path";

@@ -1,9 +1,11 @@
+// @group processes
 import { get } from "node:http";
+import { readFileSync } from "node:fs";
+import { stripTypeScriptTypes } from "node:module";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildProgram, runCli } from "../../src/cli/run-cli.ts";
 import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { freePort, NodeProcess, removeInUse } from "../../tools/harness/index.ts";
 import { capture } from "./captured-io.ts";
 import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
@@ -115,12 +117,18 @@ describe("d-engine console next to an application", () => {
     }
 
     beforeAll(async () => {
-      await ensureBuilt(["src/console/web"]);
       browser = await openBrowser();
       // The console serves only a bundle, but some tests call single modules.
-      await browser.page.context().route("**/modules/*.js", (route, request) => {
+      await browser.page.context().route("**/modules/*", (route, request) => {
         const name = request.url().split("/").at(-1)!;
-        return route.fulfill({ path: join(import.meta.dirname, "../../console/dist/web", name) });
+        const source = readFileSync(
+          join(import.meta.dirname, "../../src/console/web", name),
+          "utf8",
+        );
+        return route.fulfill({
+          body: stripTypeScriptTypes(source),
+          contentType: "text/javascript",
+        });
       });
       await browser.page.goto(site.url);
     });
@@ -157,7 +165,7 @@ describe("d-engine console next to an application", () => {
     it("reveals hidden characters in any text that it displays", async () => {
       const made = String.raw`element("p", { title: "\u202e" }, "\u200b").outerHTML`;
       const html = await browser.page.evaluate(
-        `import("/modules/element.js").then(({ element }) => ${made})`,
+        `import("/modules/element.ts").then(({ element }) => ${made})`,
       );
       expect(html).toBe(String.raw`<p title="\u202e">\u200b</p>`);
     });
@@ -167,7 +175,7 @@ describe("d-engine console next to an application", () => {
       await page.route("**/api/fake", (route) =>
         route.fulfill({ body: 'event: zone\ndata: "a\u2028b"\n\n' }),
       );
-      const read = `import("/modules/event-source.js").then(async ({ readEvents }) => {
+      const read = `import("/modules/event-source.ts").then(async ({ readEvents }) => {
         const seen = [];
         await readEvents("fake", {}, { zone: (text) => seen.push(text) });
         return seen;

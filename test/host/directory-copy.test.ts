@@ -1,3 +1,4 @@
+// @group processes
 import { execFileSync } from "node:child_process";
 import { readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";

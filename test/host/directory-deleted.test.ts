@@ -1,3 +1,4 @@
+// @group processes
 import {
   cpSync,
   existsSync,

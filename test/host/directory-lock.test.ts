@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer, Server, Socket } from "node:net";

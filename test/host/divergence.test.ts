@@ -1,3 +1,4 @@
+// @group processes
 import { cpSync, readdirSync, rmSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { rejoining } from "../../src/cli/node-lifetime.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { readyEngine } from "./engine-in.ts";
 

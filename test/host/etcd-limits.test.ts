@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";

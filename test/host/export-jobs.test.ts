@@ -1,3 +1,4 @@
+// @group processes
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";

@@ -6,7 +6,7 @@ import { expect, type TestContext } from "vitest";
 import { freePort } from "../../tools/harness/index.ts";
 import { ended } from "./shared-processes.ts";
 
-const root = join(import.meta.dirname, "..", "..", "..");
+const root = join(import.meta.dirname, "..", "..");
 const prelude = `import { once } from "node:events";
   import { createServer } from "node:http";
   import { SharedEngine } from "d-engine";

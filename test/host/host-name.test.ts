@@ -1,3 +1,4 @@
+// @group processes
 import { afterEach, expect, it, vi } from "vitest";
 import { silentLogger } from "../../src/base/ports/logger.ts";
 import { thisHost } from "../../src/member/server/bootstrap/own-member.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { redisClass } from "../../src/adapters/ioredis/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { join } from "node:path";
 import { Writable } from "node:stream";
 import { pino } from "pino";

@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { listSchedules, schedule } from "../../src/coordination/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { connect, createServer } from "node:net";
 import { pipeline } from "node:stream";
 import { expect, it, onTestFinished } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, vi } from "vitest";
 import type { EngineClient } from "../../src/client/index.ts";
 import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";

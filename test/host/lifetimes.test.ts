@@ -1,3 +1,4 @@
+// @group processes
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { encodePut } from "../../src/wire/codec/put-command.ts";

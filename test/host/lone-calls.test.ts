@@ -1,3 +1,4 @@
+// @group processes
 import { createHook } from "node:async_hooks";
 import { expect, it } from "vitest";
 import { connect } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { runCli } from "../../src/cli/run-cli.ts";

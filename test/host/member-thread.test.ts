@@ -1,18 +1,15 @@
+// @group processes
 import { execFile } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { HostElection } from "../../src/host/shared/host-election.ts";
 import type { SharedConfig } from "../../src/host/shared/shared-engine.ts";
 import { EmbeddedEngine, ThreadedEngine } from "../../src/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { ROOT } from "../../tools/harness/index.ts";
 import { temporaryDirectory } from "./engine-in.ts";
 import { freeAddress } from "./used-directories.ts";
-
-// The worker thread runs the build output.
-beforeAll(() => ensureBuilt());
 
 async function host(settings: Partial<SharedConfig>) {
   const election = await HostElection.open({ dataDir: temporaryDirectory(), ...settings });

@@ -1,3 +1,4 @@
+// @group processes
 import { rmSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { connect, connectAdmin, type EngineClient, isEngineError } from "../../src/client/index.ts";

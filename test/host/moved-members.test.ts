@@ -1,3 +1,4 @@
+// @group processes
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -28,7 +29,7 @@ interface Panel {
   }[];
 }
 
-const deploy = join(import.meta.dirname, "..", "..", "..", "deploy");
+const deploy = join(import.meta.dirname, "..", "..", "deploy");
 interface Dashboard {
   readonly title: string;
   readonly uid: string;

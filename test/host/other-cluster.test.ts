@@ -1,3 +1,4 @@
+// @group processes
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { nodeChannel } from "../../src/client/connections/default-ports.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { connect } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @group interop
 import { type ChildProcess, fork, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -7,7 +8,7 @@ import { freePorts } from "../../tools/harness/index.ts";
 import { scratchFolder } from "./engine-processes.ts";
 import { ended } from "./shared-processes.ts";
 
-const deploy = join(import.meta.dirname, "..", "..", "..", "deploy");
+const deploy = join(import.meta.dirname, "..", "..", "deploy");
 const rules = join(deploy, "prometheus", "job-alerts.yml");
 const patiently = { timeout: 60_000, interval: 200 };
 

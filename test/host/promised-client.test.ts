@@ -1,5 +1,6 @@
+// @group processes
 import { AsyncLocalStorage } from "node:async_hooks";
-import { readdirSync } from "node:fs";
+import { globSync } from "node:fs";
 import { IncomingMessage, ServerResponse } from "node:http";
 import { Socket } from "node:net";
 import { join } from "node:path";
@@ -12,9 +13,13 @@ import { CopyGroup } from "../../src/coordination/internal/copy-group.ts";
 import { EARLY_CALLS_MAX } from "../../src/coordination/promised/start-gate.ts";
 import { EmbeddedEngine } from "../../src/index.ts";
 
-const source = join(import.meta.dirname, "..", "src");
-const adapters = readdirSync(join(source, "adapters")).map((file) => `adapters/${file}`);
-const modules = ["coordination.ts", "jobs.ts", "console.ts", ...adapters];
+const source = join(import.meta.dirname, "..", "..", "src");
+const modules = [
+  "coordination/index.ts",
+  "jobs/index.ts",
+  "host/console.ts",
+  ...globSync("adapters/*/index.ts", { cwd: source }),
+];
 const api = Object.assign(
   {},
   ...(await Promise.all(modules.map((file) => import(join(source, file))))),

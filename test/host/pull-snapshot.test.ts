@@ -1,3 +1,4 @@
+// @group processes
 import { crc32 } from "node:zlib";
 import { expect, it } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";

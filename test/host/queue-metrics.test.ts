@@ -1,3 +1,4 @@
+// @group processes
 import { join } from "node:path";
 import { FlowProducer, Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import { describe, expect, it, onTestFinished, vi } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { discover, map, register, tryLock, withLock } from "../../src/coordination/index.ts";
 import { EmbeddedEngine } from "../../src/index.ts";

@@ -1,9 +1,9 @@
+// @group interop
 import { Queue as BullQueue, setDefaultBackendFactory, Worker } from "bullmq";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { bullmqBackend } from "../../src/adapters/bullmq/index.ts";
 import { EmbeddedEngine } from "../../src/index.ts";
 import { type JobHandler, PermanentFailure, type Queue, queue } from "../../src/jobs/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
 import { addFailed } from "./troubled-queue.ts";
 
@@ -23,7 +23,6 @@ describe.skipIf(!hasChromium)("the pages of queues and jobs (needs Chromium)", (
   let page: Browser["page"];
 
   beforeAll(async () => {
-    await ensureBuilt(["src/console/web"]);
     const config = { adminListen: "127.0.0.1:0", console: "full", closeTimeoutMs: 2 } as const;
     healthy = await EmbeddedEngine.startInMemory(config);
     reports = queue(healthy.client(), "reports");

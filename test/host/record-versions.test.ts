@@ -1,3 +1,4 @@
+// @group processes
 import * as fc from "fast-check";
 import * as v from "valibot";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";

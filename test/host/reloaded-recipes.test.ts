@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { runAsLeader, schedule } from "../../src/coordination/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { expect, it, onTestFinished, vi } from "vitest";
 import { BackendClient } from "../../src/client/api/kv/backend-client.ts";
 import { connect, connectLazily, type RemoteClient } from "../../src/client/index.ts";

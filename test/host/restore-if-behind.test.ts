@@ -1,3 +1,4 @@
+// @group processes
 import { createHash } from "node:crypto";
 import {
   createReadStream,

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connect } from "../../src/client/index.ts";
 import { type CoordinationClient, schedule } from "../../src/coordination/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { execFile } from "node:child_process";
 import {
   chmodSync,

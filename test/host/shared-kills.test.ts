@@ -1,3 +1,4 @@
+// @group processes
 import type { ChildProcess } from "node:child_process";
 import { closeSync, openSync, readdirSync } from "node:fs";
 import { join } from "node:path";

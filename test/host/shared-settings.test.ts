@@ -1,3 +1,4 @@
+// @group processes
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { silentLogger } from "../../src/base/ports/logger.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";

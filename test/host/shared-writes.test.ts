@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { connect, createServer } from "node:net";

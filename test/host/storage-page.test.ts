@@ -1,9 +1,9 @@
+// @group interop
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { EmbeddedEngine } from "../../src/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { type Browser, hasChromium, openBrowser } from "./chromium.ts";
 
 const markup = "<img src=x onerror=alert(1)>";
@@ -17,7 +17,6 @@ describe.skipIf(!hasChromium)("the Storage and Keys tabs (needs Chromium)", () =
   const hash = () => decodeURIComponent(new URL(browser.page.url()).hash);
 
   beforeAll(async () => {
-    await ensureBuilt(["src/console/web"]);
     dataDir = mkdtempSync(join(tmpdir(), "storage-page-"));
     engine = await EmbeddedEngine.start({ dataDir, adminListen: "127.0.0.1:0", console: "full" });
     const client = engine.client();

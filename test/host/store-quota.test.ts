@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { isEngineError } from "../../src/base/errors.ts";
 import { connect, type EngineClient } from "../../src/client/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { acquireLock } from "../../src/coordination/index.ts";

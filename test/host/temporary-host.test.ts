@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { runCli } from "../../src/cli/run-cli.ts";
 import { HostElection } from "../../src/host/shared/host-election.ts";

@@ -1,12 +1,12 @@
+// @group processes
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Worker } from "node:worker_threads";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it } from "vitest";
 import { withLock } from "../../src/coordination/index.ts";
 import { ThreadedEngine } from "../../src/index.ts";
-import { ensureBuilt } from "../../tools/build/ensure-built.mjs";
 import { freePort } from "../../tools/harness/index.ts";
 
 /** Tests engines in real threads. The client contract tests cover their clients. */
@@ -17,8 +17,6 @@ const start = (name: string, config = {}) =>
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-// The worker thread runs the build output.
-beforeAll(() => ensureBuilt());
 afterAll(() => rmSync(root, { recursive: true }));
 
 describe("ThreadedEngine", () => {

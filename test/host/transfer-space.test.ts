@@ -1,3 +1,4 @@
+// @group processes
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,3 +1,4 @@
+// @group processes
 import { randomBytes } from "node:crypto";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { EngineConfig } from "../../src/host/embedded-engine.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { readdirSync } from "node:fs";
 import { Socket } from "node:net";
 import { describe, expect, it, onTestFinished, vi } from "vitest";

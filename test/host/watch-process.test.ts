@@ -1,3 +1,4 @@
+// @group processes
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, onTestFinished } from "vitest";
 import { keyvStore } from "../../src/adapters/keyv/index.ts";
 import type { EngineClient } from "../../src/client/index.ts";

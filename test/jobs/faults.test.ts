@@ -1,3 +1,4 @@
+// @group long
 import assert from "node:assert/strict";
 import { expect, it } from "vitest";
 import { isEngineError } from "../../src/base/errors.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import { transact } from "../../src/coordination/index.ts";
 import * as jobs from "../../src/jobs/index.ts";
@@ -139,7 +140,7 @@ class SimulatedStage implements Stage {
   }
 }
 
-// The round `features` of `npm run job-faults`, on a smaller scale.
+// The round `features` of `npm run faults -- job-faults`, on a smaller scale.
 it("keeps steps, signals, children and hooks exact under faults", async () => {
   const seeds = { from: seed, to: seed + repeats(2) - 1 };
   const options = { ...seeds, faults: CLUSTER_FAULTS, electionTimeoutMs: 400 };

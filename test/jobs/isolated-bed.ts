@@ -5,7 +5,7 @@ import { onTestFinished } from "vitest";
 
 /** The shipped build, which a handler file imports as a user's would. */
 export const shipped = (entry: string) =>
-  JSON.stringify(new URL(`../../../lib/${entry}.cjs`, import.meta.url).href);
+  JSON.stringify(new URL(`../../lib/${entry}.cjs`, import.meta.url).href);
 
 /** Writes a file that lasts until the test ends, and returns its path. */
 export function fileWith(source: string, name = "handler.mjs"): string {

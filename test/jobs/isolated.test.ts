@@ -25,7 +25,7 @@ type Data = { readonly do: string; readonly [field: string]: unknown };
 const often = { interval: 5 };
 
 /** The all-in-one package's runner starts several times faster than the workspace's. */
-const entry = fileURLToPath(new URL("../../../lib/job-runner.cjs", import.meta.url));
+const entry = fileURLToPath(new URL("../../lib/job-runner.cjs", import.meta.url));
 
 /** Starts a worker on `file`. The timers of its pool fire only through `expire`. */
 async function start(file: string, options: WorkOptions<Data> = {}) {

@@ -9,7 +9,10 @@ export class QueueBed {
   /** What `onError` has reported. */
   readonly failures: { error: unknown; job: JobAttempt<unknown> }[] = [];
 
-  constructor(readonly cluster: SimulatedCluster) {
+  readonly cluster: SimulatedCluster;
+
+  constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster;
     this.client = cluster.client();
     this.jobs = queue(this.client, "q");
   }

@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import { isEngineError } from "../../src/base/errors.ts";
 import { transact } from "../../src/coordination/index.ts";
@@ -150,7 +151,7 @@ class Stage implements Judge {
   }
 }
 
-// `npm run applications -- --tenants` runs the same program and model in whole processes.
+// `npm run faults -- applications --tenants` runs the same program and model in whole processes.
 // Set D_ENGINE_SEED and TRACE to see what happens in one seed.
 it("keeps group limits, schedules, deadlines and hooks exact under faults", async () => {
   const counts = new Map<string, number>();

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { KvStateMachine } from "../../src/store/kv/kv-state-machine.ts";
 import type { Address } from "../../src/store/kv/pages/address.ts";

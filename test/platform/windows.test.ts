@@ -9,10 +9,10 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { platformNamed } from "../../src/platform/this-platform.ts";
 import { busyFileRetries } from "../../src/platform/windows/busy-files.ts";
 import { openUnshared } from "../../src/platform/windows/open-unshared.ts";
-import { isWindows, isWine, skipAllIf } from "../../tools/checks/platforms/skips.ts";
+import { isWindows, skipAllIf } from "../../tools/checks/platforms/skips.ts";
 import { listening, scratch } from "./scratch.ts";
 
-skipAllIf(!isWindows, "needs Windows; npm run test:interop runs it under Wine");
+skipAllIf(!isWindows, "needs Windows");
 
 const windows = platformNamed("win32");
 
@@ -30,7 +30,9 @@ async function take(lockDirectory: string) {
 
 /** Runs `code` in another process until `kill` is called. */
 async function inOtherProcess(code: string) {
-  const index = JSON.stringify(new URL("../dist/index.js", import.meta.url).href);
+  const index = JSON.stringify(
+    new URL("../../src/platform/this-platform.ts", import.meta.url).href,
+  );
   const program = `const windows = (await import(${index})).thisPlatform();
     ${code}; console.log("ready"); process.stdin.resume();`;
   const child = spawn(process.execPath, ["--input-type=module", "--eval", program]);
@@ -81,8 +83,7 @@ describe("the lock on Windows", () => {
     }
   });
 
-  it("is held through a junction too", async ({ skip }) => {
-    skip(isWine, "Wine cannot create junctions");
+  it("is held through a junction too", async () => {
     const [folder, junction] = [scratch(), join(scratch(), "junction")];
     fs.symlinkSync(folder, junction, "junction");
     await take(folder);

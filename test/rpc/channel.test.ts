@@ -1,3 +1,4 @@
+// @group processes
 import dns from "node:dns";
 import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";

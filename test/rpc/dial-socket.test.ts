@@ -1,3 +1,4 @@
+// @group processes
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";

@@ -1,3 +1,4 @@
+// @group processes
 import { connect } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
 import * as fc from "fast-check";

@@ -1,3 +1,4 @@
+// @group processes
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { callStatusName } from "../../src/wire/rpc/call-status.ts";

@@ -29,9 +29,9 @@ if (!Number.isInteger(basePort) || basePort < 1 || basePort > 65_535 - nodeCount
   process.exit(2);
 }
 
-await ensureBuiltOrExit();
+await ensureBuiltOrExit("code");
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
-const main = join(root, "packages", "d-engine", "bin", "d-engine.js");
+const main = join(root, "lib", "cli.cjs");
 const ids = Array.from({ length: nodeCount }, (_, at) => at + 1);
 /** @param {number} id */
 const address = (id) => `127.0.0.1:${basePort + id - 1}`;

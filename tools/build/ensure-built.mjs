@@ -1,19 +1,17 @@
 /**
- * Makes the checkout runnable: installs packages if `node_modules` is missing or older than
- * `package-lock.json`, then compiles. Has no dependencies, because a fresh clone has none yet.
- * Prints nothing when up to date, and forwards a failing tool's output and exit code.
+ * Installs packages if `node_modules` is missing or older than `package-lock.json`, and then brings
+ * `lib` up to date. Imports no package before that, because a fresh clone has none yet. Prints
+ * nothing when up to date, and forwards a failing tool's output and exit code.
  *
- * Usage: node tools/build/ensure-built.mjs [PROJECT…]
- * A project is a folder with a tsconfig.json. The default is all packages.
+ * Usage: node tools/build/ensure-built.mjs [--install | --code]
+ * `--install` builds nothing, and `--code` leaves out the types.
  */
 import { spawn } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { bundlePackages } from "./bundle.mjs";
-
-const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
+import { parseArgs } from "node:util";
+import { DECLARATIONS, isStale, lib, NOTICES, root } from "./one-package/entries.mjs";
 
 /**
  * Set while we run `npm ci`, so that the checkout's `prepare` script knows that we started the
@@ -33,11 +31,13 @@ export class ToolFailure extends Error {
   }
 }
 
+/** @typedef {"install" | "code" | "types"} Stage Each stage includes those before it. */
+
 /**
- * Installs and compiles whatever is out of date. Rejects with `ToolFailure`.
- * @param {readonly string[]} [projects] folders to compile, relative to the checkout
+ * Installs and builds whatever is out of date. Rejects with `ToolFailure`.
+ * @param {Stage} [stage]
  */
-export async function ensureBuilt(projects = ["."]) {
+export async function ensureBuilt(stage = "types") {
   await waitForOtherInstall();
   if (!isInstalled()) {
     say("installing packages with npm ci (needs the network, about ten seconds) …");
@@ -52,12 +52,17 @@ export async function ensureBuilt(projects = ["."]) {
     });
     say(`installed in ${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
   }
+  if (stage !== "install") await buildLib(stage);
+}
+
+/** Brings `lib` up to date in an installed checkout. @param {"code" | "types"} stage */
+export async function buildLib(stage) {
+  if (isStale(NOTICES)) await (await import("./one-package/bundle-code.mjs")).bundleCode();
+  if (stage === "code" || (!isStale(join(lib, "index.d.cts")) && existsSync(DECLARATIONS))) return;
+  rmSync(DECLARATIONS, { recursive: true, force: true });
   const compiler = join(root, "node_modules", "typescript", "bin", "tsc");
-  await runQuietly("tsc -b", process.execPath, [compiler, "-b", ...projects]);
-  await bundlePackages();
-  // Inside a clone, `import "d-engine"` resolves to the root package, which has that name.
-  const { joinPackages } = await import("./one-package/join-packages.mjs");
-  await joinPackages();
+  await runQuietly("tsc", process.execPath, [compiler, "-p", "tools/build/one-package"]);
+  await (await import("./one-package/bundle-types.mjs")).bundleTypes();
 }
 
 /**
@@ -160,18 +165,19 @@ function say(line) {
 
 /**
  * Like `ensureBuilt`, but exits with the failing tool's exit code.
- * @param {readonly string[]} [projects]
+ * @param {Stage} [stage]
  */
-export async function ensureBuiltOrExit(projects) {
+export async function ensureBuiltOrExit(stage) {
   try {
-    await ensureBuilt(projects);
+    await ensureBuilt(stage);
   } catch (error) {
     if (!(error instanceof ToolFailure)) throw error;
     process.exit(error.exitCode);
   }
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  const projects = process.argv.slice(2);
-  await ensureBuiltOrExit(projects.length === 0 ? undefined : projects);
+if (import.meta.main) {
+  const flag = { type: /** @type {const} */ ("boolean") };
+  const { values } = parseArgs({ options: { install: flag, code: flag } });
+  await ensureBuiltOrExit(values.install ? "install" : values.code ? "code" : "types");
 }

@@ -1,3 +1,4 @@
+// @group processes
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -28,20 +29,29 @@ console.log("a.ts(1,1): error TS1: wrong");
 process.exit(+(process.env.FAKE_TSC_EXIT ?? 0));
 `;
 
-const fakeJoiner = "export const joinPackages = async () => {};\n";
+const fakeBundler = (name: string, output: string) => `import fs from "node:fs";
+export async function ${name}() {
+  fs.appendFileSync("calls.txt", "${name}\\n");
+  fs.mkdirSync(".tmp/declarations", { recursive: true });
+  fs.writeFileSync("lib/${output}", "");
+}`;
 
 let checkout: string;
 
 beforeEach(() => {
   checkout = mkdtempSync(join(tmpdir(), "ensure-built-"));
-  for (const folder of ["tools/build", "packages", "node_modules/typescript/bin"]) {
+  for (const folder of ["tools/build/one-package", "src", "lib", "node_modules/typescript/bin"]) {
     mkdirSync(join(checkout, folder), { recursive: true });
   }
-  for (const name of ["ensure-built.mjs", "bundle.mjs"]) {
+  for (const name of ["ensure-built.mjs", "one-package/entries.mjs"]) {
     copyFileSync(join(import.meta.dirname, name), join(checkout, "tools/build", name));
   }
-  mkdirSync(join(checkout, "tools/build/one-package"));
-  writeFileSync(join(checkout, "tools/build/one-package/join-packages.mjs"), fakeJoiner);
+  const bundlers = join(checkout, "tools/build/one-package");
+  writeFileSync(
+    join(bundlers, "bundle-code.mjs"),
+    fakeBundler("bundleCode", "licences-of-others.txt"),
+  );
+  writeFileSync(join(bundlers, "bundle-types.mjs"), fakeBundler("bundleTypes", "index.d.cts"));
   writeFileSync(join(checkout, "npm-cli.js"), fakeNpm);
   writeFileSync(join(checkout, "node_modules/typescript/bin/tsc"), fakeCompiler);
   writeFileSync(join(checkout, "package-lock.json"), "{}");
@@ -72,12 +82,13 @@ function markInstalled(ageSeconds: number): void {
 }
 
 const install = "npm ci --no-fund --no-audit --loglevel=error";
+const build = ["bundleCode", "tsc -p tools/build/one-package", "bundleTypes"];
 
 describe("ensure-built", () => {
   it("installs the packages, says so, and compiles when nothing is installed yet", () => {
     const { status, calls, stderr } = run();
     expect(status).toBe(0);
-    expect(calls).toEqual([install, "tsc -b ."]);
+    expect(calls).toEqual([install, ...build]);
     expect(stderr).toMatch(/^installing packages .*\ninstalled in .* s\n$/);
   });
 
@@ -86,7 +97,7 @@ describe("ensure-built", () => {
     const { status, calls, stdout, stderr } = run();
     expect({ status, calls, stdout, stderr }).toEqual({
       status: 0,
-      calls: ["tsc -b ."],
+      calls: build,
       stdout: "",
       stderr: "",
     });
@@ -94,7 +105,7 @@ describe("ensure-built", () => {
 
   it("installs again when the lock file is newer than the installation", () => {
     markInstalled(60);
-    expect(run().calls).toEqual([install, "tsc -b ."]);
+    expect(run().calls).toEqual([install, ...build]);
   });
 
   it("waits for an orphaned install process to finish", async () => {
@@ -117,12 +128,24 @@ describe("ensure-built", () => {
     await once(script, "exit");
     const read = (name: string) => readFileSync(join(checkout, name), "utf8");
     expect(read("said.txt")).toBe("waiting for another installation in this folder to finish …\n");
-    expect(read("calls.txt")).toBe("tsc -b .\n");
+    expect(read("calls.txt")).toBe(`${build.join("\n")}\n`);
   });
 
-  it("compiles the projects it is given", () => {
-    markInstalled(-60);
-    expect(run([".", "bench"]).calls).toEqual(["tsc -b . bench"]);
+  it("stops after the stage that it is given, and repeats none", () => {
+    expect(run(["--install"]).calls).toEqual([install]);
+    expect(run(["--code"]).calls).toEqual([install, "bundleCode"]);
+    expect(run().calls).toEqual([install, ...build]);
+    expect(run().calls).toEqual([install, ...build]);
+  });
+
+  it.each([
+    { file: "src/a.ts", builds: [...build, ...build] },
+    { file: "src/a.test.ts", builds: build },
+  ])("decides whether to build again after a change of $file", ({ file, builds }) => {
+    run();
+    writeFileSync(join(checkout, file), "");
+    utimesSync(join(checkout, file), new Date(), new Date(Date.now() + 60_000));
+    expect(run().calls).toEqual([install, ...builds]);
   });
 
   it("forwards the output and exit code of a failed install and does not compile", () => {
@@ -136,6 +159,6 @@ describe("ensure-built", () => {
     markInstalled(-60);
     const { status, stderr } = run([], { FAKE_TSC_EXIT: "2" });
     expect(status).toBe(2);
-    expect(stderr).toContain("a.ts(1,1): error TS1: wrong\ntsc -b failed with exit code 2\n");
+    expect(stderr).toContain("a.ts(1,1): error TS1: wrong\ntsc failed with exit code 2\n");
   });
 });

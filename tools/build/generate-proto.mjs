@@ -22,7 +22,7 @@ import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
 const sources = join(root, "packages", "proto", "proto");
-const committed = join(root, "packages", "proto", "src", "gen");
+const committed = join(root, "src", "wire", "proto", "gen");
 const buf = join(root, "node_modules", "@bufbuild", "buf", "bin", "buf");
 const plugin = join(root, "node_modules", "@bufbuild", "protoc-gen-es", "bin", "protoc-gen-es");
 
@@ -58,7 +58,7 @@ function generate(output) {
         // By default, buf starts the plugin once for each folder.
         strategy: "all",
         out: output,
-        opt: ["target=ts", "import_extension=js"],
+        opt: ["target=ts", "import_extension=ts", "erasable_syntax=true"],
       },
     ],
   };

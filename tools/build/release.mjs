@@ -1,20 +1,17 @@
 /**
- * Sets the version of all packages, or publishes the one that bundles them. See
+ * Sets the version, or publishes the package. See
  * docs/internals/releasing.md for the full process.
  *
- *   node tools/build/release.mjs VERSION                updates manifests, lock, images, changelog
+ *   node tools/build/release.mjs VERSION                updates manifest, lock, images, changelog
  *   node tools/build/release.mjs --next VERSION         starts work on the version after a release
  *   node tools/build/release.mjs --publish [--dry-run]  publishes the current build
  */
 import { execFileSync } from "node:child_process";
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
-const manifests = readdirSync(join(root, "packages")).map(
-  (name) => `packages/${name}/package.json`,
-);
 
 /** @param {string} path */
 const read = (path) => readFileSync(join(root, path), "utf8");
@@ -51,25 +48,10 @@ function startNext(version) {
 
 /** @param {string} version */
 function setVersion(version) {
-  const before = JSON.parse(read("packages/core/package.json")).version;
+  const before = JSON.parse(read("package.json")).version;
   if (before === version) return;
   edit("src/member/server/version.ts", (text) => text.replace(`"${before}"`, `"${version}"`));
-  for (const path of ["package.json", ...manifests]) {
-    edit(path, (text) => {
-      const manifest = { ...JSON.parse(text), version };
-      /** @param {Record<string, string>} [needed] */
-      const pinned = (needed = {}) =>
-        Object.fromEntries(
-          Object.entries(needed).map(([other, range]) => {
-            return [other, other.startsWith("@d-engine/") ? version : range];
-          }),
-        );
-      for (const kind of ["dependencies", "devDependencies"]) {
-        if (manifest[kind] !== undefined) manifest[kind] = pinned(manifest[kind]);
-      }
-      return `${JSON.stringify(manifest, undefined, 2)}\n`;
-    });
-  }
+  edit("package.json", (text) => text.replace(`"${before}"`, `"${version}"`));
   renameArtifacts(before, version);
   run("npm", ["install", "--package-lock-only", "--ignore-scripts"]);
 }

@@ -2,16 +2,16 @@
  * `npm start`: rebuilds if needed, then runs `d-engine start` in this process, so exit codes and
  * signals need no forwarding. Takes the arguments of `d-engine start`.
  */
-import { dirname, join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { ensureBuiltOrExit } from "./ensure-built.mjs";
+import { lib } from "./one-package/entries.mjs";
 
 const parentCheckMs = 500;
 
-await ensureBuiltOrExit();
+await ensureBuiltOrExit("code");
 endWithParent();
-const root = join(dirname(fileURLToPath(import.meta.url)), "..", "..");
-const main = join(root, "packages", "d-engine", "bin", "d-engine.js");
+const main = join(lib, "cli.cjs");
 process.argv.splice(1, 1, main, "start");
 await import(pathToFileURL(main).href);
 

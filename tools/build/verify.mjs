@@ -12,9 +12,10 @@ import { ensureBuiltOrExit } from "./ensure-built.mjs";
 const checks = Object.entries({
   "format and lint": "node_modules/@biomejs/biome/bin/biome check --error-on-warnings .",
   // Each additional checker repeats part of the work, and the other processors are busy.
-  types: "node_modules/typescript/bin/tsc -p tsconfig.check.json --checkers 1",
+  types: "node_modules/typescript/bin/tsc --checkers 1",
   reference: "tools/build/reference.mjs --check",
   tidy: "node_modules/vitest/vitest.mjs run tools/checks/tidy.test.ts",
+  "types of the console's page": "node_modules/typescript/bin/tsc -p src/console/web --checkers 1",
   proto: "tools/build/generate-proto.mjs --check",
 });
 

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { mkdirSync, rmSync } from "node:fs";
-import { join, relative, sep } from "node:path";
+import { join, relative } from "node:path";
 import { afterAll, expect } from "vitest";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -21,7 +21,7 @@ for (const name of Object.keys(process.env)) {
 // A worker runs many files, and `afterAll` does not run for a file whose tests are all skipped.
 process.chdir(root);
 // Tools and benchmarks stay in the root, because they name the checkout's files by relative paths.
-if (relative(root, expect.getState().testPath ?? root).startsWith(`packages${sep}`)) {
+if (/^(?:src|test)\b/.test(relative(root, expect.getState().testPath ?? root))) {
   const folder = join(root, ".tmp", "working-directories", randomUUID());
   mkdirSync(folder, { recursive: true });
   process.chdir(folder);

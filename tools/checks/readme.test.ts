@@ -1,5 +1,5 @@
+// @group interop
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { tryOwnProject } from "./readme/own-project.ts";
 import { listPages, readBlocks } from "./readme/pages.ts";
 import { findRefused, type Refused } from "./readme/refused.ts";
 import { Rehearsal } from "./readme/rehearsal.ts";
@@ -30,14 +30,6 @@ describe("README.md", () => {
     expect(readme).toContain("```sh example\nnpm start\n```");
     expect(readme).toContain("```sh example\nnpm test\n```");
   });
-
-  it(
-    "lets a project link the packages and use their types and CLI",
-    () => {
-      expect(tryOwnProject()).toMatch(/^true 1\n\d+\.\d+\.\d+\n$/);
-    },
-    timeoutMs,
-  );
 });
 
 describe("the docs", () => {

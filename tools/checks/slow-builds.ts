@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { appendFileSync, globSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { join, sep } from "node:path";
+import { appendFileSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import type { Reporter, TestModule } from "vitest/node";
 import { report } from "./failed-tests.ts";
 import { listPaths } from "./tidy/checkout.ts";
@@ -48,41 +48,22 @@ export const SLOW_BUILDS: Readonly<Record<string, readonly string[]>> = {
     "src/platform",
     ...bundle,
   ],
-  "tools/checks/packages/packages.test.ts": [
-    "tools/checks/packages/pack-packages.ts",
-    "tools/checks/packages/package-registry.ts",
-    "tools/checks/packages/user-project.ts",
-    "tools/build/bundle.mjs",
-    "package-lock.json",
-    ...globSync("packages/*/{package.json,README.md}", { cwd: root })
-      .map((path) => path.replaceAll(sep, "/"))
-      .sort(),
-  ],
   "tools/checks/packages/newcomer-git.test.ts": [
     "tools/checks/packages/newcomer.ts",
     "tools/build/ensure-built.mjs",
-    "tools/build/bundle.mjs",
-    "tools/build/console-page.mjs",
     "tools/build/one-package",
     "package.json",
     "package-lock.json",
     "tsconfig.json",
-    "tsconfig.base.json",
     ".npmrc",
     ".gitignore",
   ],
-  "tools/checks/platforms/windows.test.ts": [...operatingSystem, "src/cli/held"],
   "tools/checks/platforms/runtimes.test.ts": operatingSystem,
   // Runs the benchmarks with their peers. The type checker sees if the product no longer fits them.
   "bench/bench.test.ts": ["bench"],
   // These two load no product code, so nothing else can change their results.
   "tools/faults/model/model.test.ts": ["tools/faults/model"],
-  "tools/faults/test-gaps/commands.test.ts": [
-    "tools/faults/test-gaps",
-    "tools/checks/compiled-sources.ts",
-    "tsconfig.base.json",
-    "package-lock.json",
-  ],
+  "tools/faults/test-gaps/commands.test.ts": ["tools/faults/test-gaps", "package-lock.json"],
 };
 
 const record = "tools/checks/slow-builds.json";

@@ -3,6 +3,7 @@ import { basename, join } from "node:path";
 import { expect, it } from "vitest";
 import { LONG_FILES } from "./longest-first.ts";
 import { SLOW_BUILDS } from "./slow-builds.ts";
+import { groupOf } from "./test-groups.ts";
 import { listPaths, readText } from "./tidy/checkout.ts";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -48,6 +49,12 @@ it("CI runs every test file in exactly one group, and leaves out only slow build
   );
 });
 
+it("reads a file's group from its mark, and refuses an unknown one", () => {
+  expect(groupOf("a.test.ts", "// @group long\nit();")).toBe("long");
+  expect(groupOf("a.test.ts", "it();")).toBe("unit");
+  expect(() => groupOf("a.test.ts", "// @group process\n")).toThrow('"process" is not one of');
+});
+
 it("starts only existing files first", () => {
   expect(listPaths()).toEqual(expect.arrayContaining(LONG_FILES));
 });
@@ -59,18 +66,9 @@ it("CI runs every npm script that checks something", () => {
   const accountedFor = {
     steps: run.map(([, name]) => name),
     setup: ["build", "start", "etcd-reference"],
-    inVerify: ["format:check", "lint", "tidy", "types", "proto:check", "reference:check"],
-    inOtherSteps: ["scenarios", "simulate", "model", "disk-faults", "wine"],
     generators: ["postprepare", "prepack", "fix", "proto", "reference", "metrics-page", "release"],
-    forPeople: [
-      "cluster",
-      "example:expand",
-      "check-history",
-      "bench:recovery",
-      "bench:export",
-      "untested",
-      "mutants",
-    ],
+    forPeople: ["cluster", "example:expand"],
   };
   expect(new Set(Object.keys(scripts))).toEqual(new Set(Object.values(accountedFor).flat()));
+  expect(Object.keys(scripts).length).toBeLessThanOrEqual(20);
 });

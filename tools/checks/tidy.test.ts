@@ -1,32 +1,16 @@
 import { describe, expect, it } from "vitest";
-import {
-  exists,
-  listPaths,
-  readEntryPoints,
-  readManifests,
-  readPackageIndexes,
-  readSources,
-  readText,
-} from "./tidy/checkout.ts";
+import { exists, listPaths, readEntryPoints, readSources, readText } from "./tidy/checkout.ts";
 import { findBadCitations, findUnguardedRules, ruleNames } from "./tidy/citations.ts";
-import { findUndocumented } from "./tidy/doc-rules.ts";
 import { findUnsafeStats } from "./tidy/file-status.ts";
-import { findStrayLaunchers, findWorkspaceImports, SHADOWING_MANIFESTS } from "./tidy/harness.ts";
+import { findSourceImports, findStrayLaunchers } from "./tidy/harness.ts";
+import { findCycles, findSecondClients, findUnusedFiles } from "./tidy/import-rules.ts";
 import {
-  findCycles,
-  findForbiddenDependencies,
-  findForbiddenImports,
-  findSecondClients,
-  findUnusedFiles,
-} from "./tidy/import-rules.ts";
-import {
-  deprecatedExports,
-  findDeprecatedImports,
+  findArrowViolations,
+  findForbiddenLibraries,
   findLayerViolations,
-  findLegacyLeaks,
-  findMapMismatches,
   findNetworkImports,
   findStaleLayers,
+  readArrows,
   readLayers,
 } from "./tidy/layers.ts";
 import { findDeadLinks } from "./tidy/links.ts";
@@ -34,12 +18,11 @@ import { findDeadCitations, findOldVersions } from "./tidy/manual.ts";
 import { findStaleNames } from "./tidy/map-names.ts";
 import { findRepeatedSizes, findStrayConnections } from "./tidy/network.ts";
 import { findImpurity } from "./tidy/purity.ts";
-import { sourceFile, type Violation } from "./tidy/source.ts";
+import { isProduct, matches, sourceFile, type Violation } from "./tidy/source.ts";
 import {
   findDefaultExports,
   findLeftovers,
   findLockGaps,
-  findMisplacedTests,
   findPlatformChecks,
   findRegistryHosts,
   findStarExports,
@@ -47,7 +30,6 @@ import {
 import { findBareTimers, findFakeableTimers, findStaleExemptions } from "./tidy/timers.ts";
 
 const files = readSources();
-const manifests = readManifests();
 const byPath = new Map(files.map((file) => [file.path, file]));
 
 /** Formats each violation as one line with its location. */
@@ -58,10 +40,10 @@ function expectNone(violations: readonly Violation[]): void {
 describe("the sources of this checkout", () => {
   it("are found by the file scan", () => {
     expect(files.length).toBeGreaterThan(30);
-    expect(manifests.map(({ folder }) => folder)).toContain("core");
+    expect(byPath.has("src/raft/raft-node.ts")).toBe(true);
   });
 
-  it("keep clocks, randomness and platform APIs out of the core, codec and kv packages and the driver", () => {
+  it("keep clocks, randomness and I/O out of the deterministic folders", () => {
     expectNone(files.flatMap(findImpurity));
   });
 
@@ -79,12 +61,11 @@ describe("the sources of this checkout", () => {
     expectNone(findRepeatedSizes(files));
   });
 
-  it("import only the packages that the dependency table (ARROWS) allows", () => {
-    expectNone(files.flatMap((file) => findForbiddenImports(file, manifests)));
-    expectNone(manifests.flatMap((manifest) => findForbiddenDependencies(manifest, manifests)));
+  it("import no library into the lean folders", () => {
+    expectNone(files.flatMap(findForbiddenLibraries));
   });
 
-  it("check the operating system only in the platform package", () => {
+  it("check the operating system only in src/platform", () => {
     expectNone(files.flatMap(findPlatformChecks));
     const check = sourceFile("src/wire/rpc/a.ts", "const name = process.platform;");
     expect(findPlatformChecks(check)).toHaveLength(1);
@@ -100,8 +81,7 @@ describe("the sources of this checkout", () => {
   });
 
   it("start nodes only through tools/harness, and test and measure the build in lib/", () => {
-    expectNone([...files.flatMap(findStrayLaunchers), ...files.flatMap(findWorkspaceImports)]);
-    expect(SHADOWING_MANIFESTS.filter(exists)).toEqual([]);
+    expectNone([...files.flatMap(findStrayLaunchers), ...files.flatMap(findSourceImports)]);
   });
 
   it("implement the client only once", () => {
@@ -125,36 +105,32 @@ describe("the sources of this checkout", () => {
     expectNone(files.flatMap(findStarExports));
   });
 
-  it("keep tests that need sockets or processes in test/", () => {
-    expectNone(files.flatMap(findMisplacedTests));
-  });
-
   it("follow the table of folders in ARCHITECTURE.md", () => {
-    const paths = new Set(byPath.keys());
-    const layers = readLayers(readText("ARCHITECTURE.md"));
-    expect([...layers.keys()]).toEqual(["rpc", "client", "node", "backup", "server"]);
-    expect(findStaleLayers(layers, exists)).toEqual([]);
-    expectNone(files.flatMap((file) => findLayerViolations(file, paths, layers)));
+    expectNone(findArrowViolations(files, readArrows(readText("ARCHITECTURE.md"))));
     expectNone(files.flatMap(findNetworkImports));
   });
 
-  it("match the table of packages in ARCHITECTURE.md", () => {
-    expectNone(findMapMismatches(readText("ARCHITECTURE.md"), files));
+  it("follow the table of parts in ARCHITECTURE.md", () => {
+    const layers = readLayers(readText("ARCHITECTURE.md"));
+    expect([...layers.keys()]).toEqual([
+      "wire/rpc",
+      "client",
+      "member/node",
+      "member/backup",
+      "member/server",
+    ]);
+    expect(findStaleLayers(layers, exists)).toEqual([]);
+    expectNone(files.flatMap((file) => findLayerViolations(file, layers)));
   });
 
   it("have every path, class and function that ARCHITECTURE.md names", () => {
     expectNone(findStaleNames(readText("ARCHITECTURE.md"), listPaths(), files));
   });
 
-  it("keep names for old programs in a legacy file that only the entry point imports", () => {
-    const paths = new Set(byPath.keys());
-    expectNone(files.flatMap((file) => findLegacyLeaks(file, paths)));
-  });
-
-  it("neither use nor add to the client's deprecated exports", () => {
-    const deprecated = deprecatedExports(byPath.get("src/client/legacy/index.ts")!);
-    expectNone(files.flatMap((file) => findDeprecatedImports(file, deprecated)));
-    expect(deprecated.size).toBe(156);
+  it("have no deprecated name", () => {
+    const advice = () => "delete the name, and give the upgrade step in CHANGELOG.md";
+    const sources = files.filter(({ path }) => isProduct(path));
+    expectNone(sources.flatMap((file) => matches(file, "comments", /@deprecated/g, advice)));
   });
 
   it("cite only design rules that docs/internals/design-rules.md defines and links to a test", () => {
@@ -166,13 +142,6 @@ describe("the sources of this checkout", () => {
     expectNone(paths.flatMap((path) => findBadCitations(path, readText(path), rules)));
     expect(findUnguardedRules(designRules)).toEqual([]);
   });
-
-  const offered =
-    /^packages\/(?:(?:d-engine|client|coordination|testing)\/src(?:\/legacy)?|adapters\/src\/[\w-]+)\/index\.ts$/;
-  it.each([...byPath.keys()].filter((path) => offered.test(path)))(
-    "document every public name of %s",
-    (path) => expectNone(findUndocumented(byPath.get(path)!, byPath, readPackageIndexes())),
-  );
 
   it("have a complete lock file without registry hosts", () => {
     const lock = readText("package-lock.json");
@@ -186,7 +155,7 @@ describe("the sources of this checkout", () => {
   });
 
   it("cite only pages and headings that exist in messages and comments", () => {
-    const paths = listPaths().filter((path) => /^(?:packages\/[\w-]+\/src|deploy)\//.test(path));
+    const paths = listPaths().filter((path) => /^(?:src|deploy)\//.test(path));
     const targets = { exists, readText };
     expectNone(paths.flatMap((path) => findDeadCitations(path, readText(path), targets)));
   });

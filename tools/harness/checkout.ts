@@ -2,9 +2,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 /** The root of this checkout. */
-export const ROOT = join(import.meta.dirname, "..", "..", "..");
+export const ROOT = join(import.meta.dirname, "..", "..");
 
-/** The command that users get. Run `npm run build` first. */
+/** The command that users get. */
 export const CLI = join(ROOT, "lib", "cli.cjs");
 
 /** Returns the command of a built checkout: its `lib/cli.cjs`, unless it is too old to have one. */

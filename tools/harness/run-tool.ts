@@ -7,7 +7,7 @@ export type ValuesOf<Given extends Options> = {
 };
 
 export interface Tool<Given extends Options> {
-  /** The name of its npm script. */
+  /** Its name after `npm run faults --`. */
   readonly name: string;
   /** Says what the tool does, and when it fails. */
   readonly about: string;
@@ -32,7 +32,7 @@ export async function runTool<Given extends Options>(tool: Tool<Given>): Promise
   try {
     const { values, positionals } = parse(tool);
     if (values.seed !== undefined) console.error(`seed ${values.seed}`);
-    // Exit explicitly, because Node.js 20 may wait forever for requests on cut connections.
+    // Exit explicitly, because requests on cut connections may wait forever.
     process.exit((await tool.main(values, positionals)) ? 0 : 1);
   } catch (error) {
     const isUsage = error instanceof UsageError || /^ERR_PARSE_ARGS/.test(Object(error).code);
@@ -96,7 +96,8 @@ function parse<Given extends Options>(tool: Tool<Given>) {
     const rows = all.map(
       ({ name, placeholder = "", help }) => `  ${`--${name} ${placeholder}`.padEnd(24)} ${help}`,
     );
-    const usage = `Usage: npm run ${tool.name} -- [options] ${tool.positionals ?? ""}`.trim();
+    const usage =
+      `Usage: npm run faults -- ${tool.name} [options] ${tool.positionals ?? ""}`.trim();
     const codes = "Exit codes: 0 passed, 1 failed, 2 bad arguments or an unsuitable machine.";
     console.log([tool.about, usage, rows.join("\n"), codes].join("\n\n"));
     process.exit(0);

@@ -16,7 +16,7 @@ const needsDisk =
 const triesDisk = /\/tools\/checks\//;
 /** Files that measure memory or time, or are about how the package is built and loaded. */
 const needsPlainStart = /\/(?:bench|leaks|tools\/build|tools\/checks\/(?:packages|platforms))\//;
-const codeCache = join(import.meta.dirname, "..", "..", "checks", "code-cache", "preload.cjs");
+const codeCache = join(import.meta.dirname, "..", "checks", "code-cache", "preload.cjs");
 
 function hasRoomInMemory(): boolean {
   if (process.platform !== "linux") return false;
@@ -38,10 +38,10 @@ const isOnDisk = needsDisk.test(path) || (Boolean(env.BEFORE_RELEASE) && triesDi
 // A shared disk can stall for longer than an election timeout.
 const isInMemory = !isOnDisk && hasRoomInMemory();
 env.TMPDIR = isInMemory ? memoryFolder : env.ORIGINAL_TMPDIR;
-// With extra certificates, Node.js 20 parses its whole root store at each start, in about 150 ms.
+// With extra certificates, Node.js parses its whole root store at each start.
 env.NODE_EXTRA_CA_CERTS = downloads.test(path) ? env.ORIGINAL_CA_CERTS : "";
 if (env.ORIGINAL_CA_CERTS !== "") env.npm_config_cafile ??= env.ORIGINAL_CA_CERTS;
 const preload = needsPlainStart.test(path) ? "" : ` --require ${JSON.stringify(codeCache)}`;
 env.NODE_OPTIONS = env.ORIGINAL_NODE_OPTIONS + preload;
-// A forked program must resolve packages as a user's does, without the conditions of this worker.
+// A forked program starts as a user's does, without the options of this worker.
 process.execArgv = [];

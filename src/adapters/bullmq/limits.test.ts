@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import {
   FlowProducer,

@@ -50,7 +50,7 @@ export class WindowsProcessTree implements ProcessGroup {
 
 /** Starts the process that ends the tree if we die first; see `tree-guard.ts`. */
 function startGuard(): ChildProcess {
-  const script = createRequire(import.meta.url).resolve("#tree-guard");
+  const script = createRequire(import.meta.url).resolve("./tree-guard.ts");
   // Windows ends our other children with us, and sends them our console's signals.
   const guard = spawn(process.execPath, [script], {
     stdio: ["pipe", "ignore", "ignore"],

@@ -232,7 +232,7 @@ const STATUSES: ReadonlyMap<number, NodeStatus> = new Map([
 ]);
 
 /** Returns `undefined` for an unknown role. */
-export function roleOfWire(role: common.NodeRole): RoleKind | undefined {
+export function roleOfWire(role: number): RoleKind | undefined {
   return ROLES.get(role);
 }
 

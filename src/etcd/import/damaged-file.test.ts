@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import { isEngineError } from "../../base/errors.ts";
 import { runToCompletion } from "../../store/kv/parts.ts";

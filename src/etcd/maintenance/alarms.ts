@@ -78,7 +78,10 @@ export function serveAlarm(etcd: EtcdNode): ServeUnary {
 
 /** Returns `undefined` for the type NONE. */
 function alarmIn({ action, alarm, memberID: member }: AlarmRequest): Alarm | undefined {
-  if (Action[action] === undefined || AlarmType[alarm] === undefined) {
+  if (
+    !Object.values<number>(Action).includes(action) ||
+    !Object.values<number>(AlarmType).includes(alarm)
+  ) {
     const message = `etcdserver: unknown alarm action ${action} or type ${alarm}`;
     throw new StatusError("INVALID_ARGUMENT", message);
   }

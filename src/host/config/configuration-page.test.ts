@@ -10,7 +10,7 @@ import { readToml } from "./toml-file.ts";
 
 describe("docs/configuration.md", () => {
   it("matches the schema (regenerate with npm run reference)", () => {
-    const page = join(import.meta.dirname, "../../../../docs/configuration.md");
+    const page = join(import.meta.dirname, "../../../docs/configuration.md");
     expect(readFileSync(page, "utf8")).toBe(configurationPage());
   });
 

@@ -99,10 +99,9 @@ export class EngineThread {
   }
 }
 
-/** Returns the path of the compiled worker file, even when running from source. */
 function workerFile(): string {
   try {
-    return createRequire(import.meta.url).resolve("#engine-worker");
+    return createRequire(import.meta.url).resolve("./engine-worker.ts");
   } catch (cause) {
     const message =
       "a threaded engine requires the worker file of the d-engine package, which is missing: " +

@@ -1,3 +1,4 @@
+// @group long
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.ts";

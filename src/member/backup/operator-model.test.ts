@@ -1,3 +1,4 @@
+// @group long
 import crypto from "node:crypto";
 import { syncBuiltinESMExports } from "node:module";
 import * as fc from "fast-check";

@@ -3,6 +3,6 @@ import { expect, it } from "vitest";
 import { VERSION } from "./version.ts";
 
 it("keeps VERSION in sync with package.json", () => {
-  const manifest = readFileSync(new URL("../package.json", import.meta.url), "utf8");
+  const manifest = readFileSync(new URL("../../../package.json", import.meta.url), "utf8");
   expect(JSON.parse(manifest)).toMatchObject({ version: VERSION });
 });

@@ -14,7 +14,7 @@ import {
   keepFileThread,
   whileStarting,
   writeLone,
-} from "./file-calls.js?own";
+} from "./file-calls.ts?own";
 
 afterEach(() => void vi.restoreAllMocks());
 

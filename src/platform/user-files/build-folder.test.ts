@@ -2,7 +2,6 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, it, onTestFinished, vi } from "vitest";
-import { isWine } from "../../../tools/checks/platforms/skips.ts";
 import { replacedFolderOf } from "./build-folder.ts";
 
 const project = realpathSync(mkdtempSync(join(tmpdir(), "project-")));
@@ -21,8 +20,7 @@ it.each([
   expect(replacedFolderOf(join(project, path))).toBe(folder && join(project, folder));
 });
 
-it("follows links into a build folder and out of it", ({ skip }) => {
-  skip(isWine, "Wine cannot create junctions");
+it("follows links into a build folder and out of it", () => {
   symlinkSync(join(project, "kept"), join(project, "dist", "linked"), "junction");
   symlinkSync(join(project, "dist"), join(project, "current"), "junction");
   expect(replacedFolderOf(join(project, "current/data"))).toBe(join(project, "dist"));

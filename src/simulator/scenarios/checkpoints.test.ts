@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { Slab } from "../../wire/codec/slab.ts";
 import { encodeKvWrite } from "../../wire/codec/write-marks.ts";

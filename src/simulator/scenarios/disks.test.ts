@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.ts";
 import { Prng } from "../prng.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { NodeId } from "../../base/ids.ts";
 import { ANY_NODE } from "../cluster/node-outside.ts";

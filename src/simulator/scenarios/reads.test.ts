@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { parcelsOf } from "../testing/message-gate.ts";
 import { Script } from "../testing/script.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { NodeId } from "../../base/ids.ts";
 import type { SimulatedNode } from "../cluster/simulated-node.ts";

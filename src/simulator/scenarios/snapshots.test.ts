@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { SimulatedNode } from "../cluster/simulated-node.ts";
 import { parcelsOf } from "../testing/message-gate.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { RemoteClient } from "../../client/index.ts";
 import { Script } from "../testing/script.ts";

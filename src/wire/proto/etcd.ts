@@ -3,8 +3,8 @@
  * programs need it.
  *
  * @example
- * import { create, toBinary } from "@d-engine/proto";
- * import { PutRequestSchema } from "@d-engine/proto/etcd";
+ * import { create, toBinary } from "./index.ts";
+ * import { PutRequestSchema } from "./etcd.ts";
  */
 export { fromJson, mergeFromBinary, ScalarType, toJson } from "@bufbuild/protobuf";
 export * from "./gen/etcd/election_pb.ts";

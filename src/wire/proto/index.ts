@@ -1,10 +1,10 @@
 /**
  * The wire protocol. Exports one namespace per proto file, with its generated types, schemas, enums
- * and services, plus the three protobuf runtime functions needed to use them. Unlike in the other
- * packages, 64-bit fields are `bigint` here.
+ * and services, plus the three protobuf runtime functions needed to use them. Unlike
+ * elsewhere, 64-bit fields are `bigint` here.
  *
  * @example
- * import { client, create, toBinary } from "@d-engine/proto";
+ * import { client, create, toBinary } from "./index.ts";
  * const request = create(client.ScanRequestSchema, { prefix: new Uint8Array([0x61]) });
  * const bytes = toBinary(client.ScanRequestSchema, request);
  */

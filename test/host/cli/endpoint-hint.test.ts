@@ -1,3 +1,4 @@
+// @group processes
 import type { Command } from "commander";
 import { expect, it } from "vitest";
 import { reportError } from "../../../src/cli/report-error.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -53,7 +54,7 @@ async function startTree() {
 }
 
 describe("d-engine lock on Windows", () => {
-  skipAllIf(!isWindows, "needs Windows; npm run test:interop runs it under Wine");
+  skipAllIf(!isWindows, "needs Windows");
 
   it("runs a batch file with its arguments as text, and returns its exit code", async () => {
     const job = batchFile(

@@ -1,3 +1,4 @@
+// @group processes
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
@@ -65,7 +66,7 @@ describe("writeNewFile", () => {
 
   it("removes partial copies left by a killed process, but only copies of the same file", async () => {
     // Import the build output, since the sources would need a loader.
-    const built = new URL("../../../backup/dist/targets/new-file.js", import.meta.url);
+    const built = new URL("../../../src/member/backup/targets/new-file.ts", import.meta.url);
     const script = `
       async function* endless() {
         yield new Uint8Array(1000);

@@ -1,3 +1,4 @@
+// @group processes
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { runCli } from "../../../src/cli/run-cli.ts";
 import { schedule } from "../../../src/coordination/index.ts";

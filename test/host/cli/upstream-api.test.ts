@@ -1,3 +1,4 @@
+// @group processes
 import { expect, it } from "vitest";
 import { runCli } from "../../../src/cli/run-cli.ts";
 import { startKvServer } from "../../client/kv-server.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import {

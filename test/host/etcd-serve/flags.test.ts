@@ -1,3 +1,4 @@
+// @group processes
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
@@ -162,7 +163,7 @@ describe("the node that etcd's flags describe", () => {
 
   it("accepts the variables of our image, whose volume is the default data directory", async () => {
     await using bed = new ServeBed();
-    const dockerfile = readFileSync(join(import.meta.dirname, "../../../../deploy/Dockerfile"));
+    const dockerfile = readFileSync(join(import.meta.dirname, "../../../deploy/Dockerfile"));
     const lines = [...`${dockerfile}`.matchAll(/^ENV (\w+)=(\S+)$/gm)];
     const image = Object.fromEntries(lines.map(([, name, value]) => [name, value]));
     const volume = join(bed.folder, "volume");

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { silentLogger } from "../../../src/base/ports/logger.ts";
 import {

@@ -1,3 +1,4 @@
+// @group processes
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Etcd3 } from "etcd3";

@@ -1,3 +1,4 @@
+// @group long
 import { expect, it, onTestFinished, vi } from "vitest";
 import { simulate } from "../../../src/testing/index.ts";
 import { seed as firstSeed } from "../../../tools/checks/seed.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import type { Job, OutputEvent } from "../../../src/jobs/index.ts";
 import { type SimulatedCluster, simulate } from "../../../src/testing/index.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { readFileSync } from "node:fs";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { withLock } from "../../../src/coordination/index.ts";

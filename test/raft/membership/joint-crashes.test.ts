@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { RaftNode } from "../../../src/raft/raft-node.ts";
 import { repeats } from "../../../tools/checks/thorough.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { createServer, type Server } from "node:net";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { sessionNumberOf } from "../../../src/client/protocol/wire-errors.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { nodeId } from "../../../src/base/ids.ts";
 import { type MethodRow, memberRows, PUT_COMMAND } from "../access/method-table.ts";

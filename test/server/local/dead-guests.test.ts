@@ -1,3 +1,4 @@
+// @group processes
 import { EventEmitter, once } from "node:events";
 import {
   appendFileSync,

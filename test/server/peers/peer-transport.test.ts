@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { type LogIndex, nodeId, type Term } from "../../../src/base/ids.ts";
 import { identityHeaders } from "../../../src/member/node/members/handshake.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { isEngineError } from "../../../src/base/errors.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { beforeAll, describe, expect, it } from "vitest";
 import { repeats } from "../../../tools/checks/thorough.ts";
 import {

@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createSecureServer } from "node:http2";

@@ -1,3 +1,4 @@
+// @group processes
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { nodeId } from "../../../src/base/ids.ts";
 import { cluster, common, fromBinary } from "../../../src/wire/proto/index.ts";

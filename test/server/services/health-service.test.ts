@@ -1,3 +1,4 @@
+// @group processes
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DISK_HANG_MS } from "../../../src/member/node/driver/condition/health.ts";
 import * as proto from "../../../src/wire/proto/index.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { EngineError } from "../../../src/base/errors.ts";
 import { nodeId } from "../../../src/base/ids.ts";

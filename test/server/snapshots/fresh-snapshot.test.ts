@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { openStorage, withNode } from "../repair/offline-node.ts";
 import { withDirectory } from "../repair/stored-files.ts";

@@ -1,3 +1,4 @@
+// @group processes
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group processes
 import { gzipSync } from "node:zlib";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { silentLogger } from "../../../src/base/ports/logger.ts";

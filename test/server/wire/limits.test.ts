@@ -1,3 +1,4 @@
+// @group processes
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { Metadata } from "@grpc/grpc-js";

@@ -1,3 +1,4 @@
+// @group processes
 import { type AddressInfo, createServer } from "node:net";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { newPortMetrics } from "../../../src/member/server/wire/port-metrics.ts";

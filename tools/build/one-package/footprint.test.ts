@@ -1,3 +1,4 @@
+// @group interop
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -5,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { isWine } from "../../checks/platforms/skips.ts";
 
 const lib = join(import.meta.dirname, "..", "..", "..", "lib");
 
@@ -47,8 +47,7 @@ function start(body: string, from = lib) {
 const megabyte = 1_000_000;
 
 describe("the all-in-one package", () => {
-  it("loads only what a process uses, and needs no files for a takeover", async ({ skip }) => {
-    skip(isWine, "the script that is preloaded under Wine loads node:net");
+  it("loads only what a process uses, and needs no files for a takeover", async () => {
     const copy = join(folder, "lib");
     cpSync(lib, copy, { recursive: true });
     const sharing = `

@@ -17,7 +17,7 @@ import { minified } from "./shrink.mjs";
  * @property {string} path a relative path, by which the other modules require it
  * @property {string} code
  * @property {boolean} isEntry whether it becomes a file of its own at `path`
- * @property {string | undefined} owner its package, or `undefined` for a module of a library
+ * @property {string | undefined} owner its folder in `src`, or `undefined` for a module of a library
  * @property {boolean} [isEager] whether it must run when an entry point is imported
  */
 
@@ -96,7 +96,7 @@ function link(modules, renamed) {
     if (/(?<![\w$])_\$(?!\{)/.test(module.code)) {
       throw new Error(`${module.path} has a name that starts with _$, which the linker reserves`);
     }
-    // Our packages declare that importing them has no side effects.
+    // Importing one of our own modules has no side effects.
     module.code = withLazyImports(module.code, module.owner === undefined, (specifier) => {
       if (!specifier.startsWith(".")) return `require("${renamed[specifier] ?? specifier}")`;
       const imported = byPath.get(posix.join(posix.dirname(module.path), specifier));
@@ -119,7 +119,7 @@ function markReached(module, entry) {
 }
 
 /**
- * Groups the modules that the same entry points need. Names each file after the package with the
+ * Groups the modules that the same entry points need. Names each file after the folder with the
  * most code in it, so that a stack trace says where it is.
  * @param {readonly Linked[]} modules
  */

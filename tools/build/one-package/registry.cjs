@@ -1,5 +1,5 @@
 /*
- * Holds the modules of the all-in-one package, and compiles and runs each one on first use. The
+ * Holds the modules of the packed file, and compiles and runs each one on first use. The
  * files next to this one are ordinary CommonJS, a sequence of:
  *
  *     define(ID, function (exports, module) { // line NUMBER

@@ -12,20 +12,3 @@ export function minified(path, code) {
   if (errors.length > 0) throw new Error(`cannot minify ${path}: ${errors[0]?.message}`);
   return `// ${path}\n${short}`;
 }
-
-const protoLoader = "@grpc/proto-loader";
-
-/**
- * A plugin for bundling grpc-js without its parser of `.proto` files. Only channelz and ORCA use the
- * parser, on files that a bundle does not have.
- */
-export const withoutProtoLoader = {
-  name: "without-proto-loader",
-  /** @param {string} specifier */
-  resolveId: (specifier) => (specifier === protoLoader ? `\0${protoLoader}` : undefined),
-  /** @param {string} id */
-  load: (id) =>
-    id === `\0${protoLoader}`
-      ? 'throw new Error("the copy of grpc-js in d-engine supports neither channelz nor ORCA");'
-      : undefined,
-};

@@ -14,8 +14,7 @@ import { memberOn } from "./member-on.ts";
 import { settingsOf } from "./settings-of.ts";
 
 const kinds = { Service, StatefulSet, PodDisruptionBudget };
-const version = (JSON.parse(readText("packages/d-engine/package.json")) as { version: string })
-  .version;
+const version = (JSON.parse(readText("package.json")) as { version: string }).version;
 
 const manifests = parseAllDocuments(readText("deploy/kubernetes.yaml")).map((document) => {
   if (document.errors.length > 0) throw new AggregateError(document.errors);

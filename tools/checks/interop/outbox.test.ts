@@ -1,3 +1,4 @@
+// @group interop
 import { getEventListeners } from "node:events";
 import { chmodSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,3 +1,4 @@
+// @group interop
 import { type ChildProcess, execFileSync, spawn, spawnSync } from "node:child_process";
 import {
   chownSync,

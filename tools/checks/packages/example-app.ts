@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { expect, onTestFailed, onTestFinished } from "vitest";
 import { freePort } from "../../harness/index.ts";
-import { packRoot } from "./pack-packages.ts";
+import { packRoot } from "./pack-root.ts";
 import { runTool } from "./run-tool.ts";
 import { userEnvironment } from "./user-environment.ts";
 import { userTool } from "./user-tools.ts";

@@ -1,3 +1,4 @@
+// @group interop
 /**
  * `d-engine/framework` recognizes builds, helper processes and shutdowns by what each framework does.
  * None of that is a documented interface, so each assumption is tried against the real framework.

@@ -1,3 +1,4 @@
+// @group interop
 import { execFile, spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

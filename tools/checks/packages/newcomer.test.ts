@@ -1,3 +1,4 @@
+// @group interop
 import { it } from "vitest";
 import { followReadme } from "./newcomer.ts";
 

@@ -1,3 +1,4 @@
+// @group interop
 import {
   existsSync,
   readdirSync,

@@ -1,3 +1,4 @@
+// @group interop
 import { type ChildProcess, fork } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -5,7 +6,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { ended } from "../../../test/host/shared-processes.ts";
 import { ROOT } from "../../harness/index.ts";
-import { packRoot } from "./pack-packages.ts";
+import { packRoot } from "./pack-root.ts";
 import { runTool } from "./run-tool.ts";
 import { userEnvironment } from "./user-environment.ts";
 

@@ -1,3 +1,4 @@
+// @group interop
 import { it } from "vitest";
 import { hasChromium } from "../../../test/host/chromium.ts";
 import { liveThrough } from "./app-life.ts";

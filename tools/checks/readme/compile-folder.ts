@@ -11,11 +11,19 @@ const root = join(import.meta.dirname, "..", "..", "..");
  */
 export function compileFolder(folder: string, options: object): string[] {
   const compilerOptions = {
-    ...{ composite: false, declaration: false, declarationMap: false, sourceMap: false },
+    ...{ noEmit: false, allowImportingTsExtensions: false, erasableSyntaxOnly: false },
+    // As in a user's project, `d-engine` has the packed types.
+    ...{ paths: {}, allowJs: false, checkJs: false },
     ...{ noImplicitAny: false, rootDir: ".", moduleDetection: "force" },
     ...options,
   };
-  const config = { extends: join(root, "tsconfig.base.json"), compilerOptions, include: ["**/*"] };
+  const config = {
+    extends: join(root, "tsconfig.json"),
+    compilerOptions,
+    include: ["**/*"],
+    files: [],
+    exclude: ["node_modules"],
+  };
   writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
   const compiler = join(root, "node_modules/typescript/bin/tsc");
   const { stdout, stderr, status } = spawnSync(process.execPath, [compiler, "-p", folder], {

@@ -1,4 +1,4 @@
-import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
+import { isProduct, lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
 const wrapper = "src/platform/threads/files-sync.ts";
 const advice = "can break the application's imports under pnpm: use files or filesSync";
@@ -12,8 +12,7 @@ const unsafeImports = [
 /** Finds file calls that may leave a socket as the thread's last `stat`. The wrapper says why. */
 export function findUnsafeStats(file: SourceFile): Violation[] {
   const { path, text, code } = file;
-  const isShipped = /^packages\/[\w-]+\/src\//.test(path) && !/\.test\.ts$|\/testing\//.test(path);
-  if (!isShipped || path === wrapper) return [];
+  if (!isProduct(path) || path === wrapper) return [];
   const imports = unsafeImports
     .flatMap((pattern) => [...text.matchAll(pattern)])
     .filter(({ index }) => code[index] !== " ")

@@ -1,29 +1,26 @@
 import { describe, expect, it } from "vitest";
 import {
-  deprecatedExports,
-  findDeprecatedImports,
+  findArrowViolations,
+  findForbiddenLibraries,
   findLayerViolations,
-  findLegacyLeaks,
-  findMapMismatches,
   findNetworkImports,
   findStaleLayers,
+  readArrows,
   readLayers,
 } from "./layers.ts";
 import { sourceFile } from "./source.ts";
 
 const client = "src/client";
 
-describe("the table of folders", () => {
+describe("the table of parts", () => {
   const table = readLayers(`
-| Package | Folder | Contents |
+| Folder | Part | Contents |
 | --- | --- | --- |
 | client | start.ts | |
 | | remote/, local/ | |
 | | api/ | |
 | | top level | |
 `);
-  const names = ["start", "remote/a", "local/a", "api/a", "version", "index"];
-  const paths = new Set(names.map((name) => `${client}/${name}.ts`));
 
   it.each([
     { from: "remote/b", to: "../api/a", found: 0 },
@@ -38,8 +35,8 @@ describe("the table of folders", () => {
     { from: "b", to: "./version", found: 0 },
     { from: "b", to: "./start", found: 1 },
   ])("has $found violations when $from imports a type from $to", ({ from, to, found }) => {
-    const file = sourceFile(`${client}/${from}.ts`, `import type { A } from "${to}.js";`);
-    expect(findLayerViolations(file, paths, table)).toHaveLength(found);
+    const file = sourceFile(`${client}/${from}.ts`, `import type { A } from "${to}.ts";`);
+    expect(findLayerViolations(file, table)).toHaveLength(found);
   });
 
   it("may not list a folder that is gone", () => {
@@ -47,54 +44,66 @@ describe("the table of folders", () => {
   });
 });
 
-describe("findLegacyLeaks", () => {
-  const paths = new Set([`${client}/legacy/a.ts`, `${client}/legacy.ts`]);
+describe("the table of folders", () => {
+  const arrowsWith = (raftImports: string, kvImports: string) =>
+    readArrows(`
+| Folder | Contents | Imports |
+| --- | --- | --- |
+| base | | – |
+| raft | | ${raftImports} |
+| store/kv | | ${kvImports} |
+`);
+  const kv = sourceFile("src/store/kv/a.ts", 'import { a } from "../../raft/a.ts";');
+  const messagesOf = (path: string, text: string, arrows = arrowsWith("–", "raft")) =>
+    findArrowViolations([kv, sourceFile(path, text)], arrows).map(({ message }) => message);
+
   it.each([
-    { path: "index", text: 'export * from "./legacy.js";', found: 0 },
-    { path: "legacy/b", text: 'import { a } from "./a.js";', found: 0 },
-    { path: "a.test", text: 'import { a } from "./legacy.js";', found: 0 },
-    { path: "internal", text: 'export { a } from "./legacy.js";', found: 1 },
-    { path: "remote/b", text: 'import type { A } from "../legacy/a.js";', found: 1 },
-    { path: "index", text: 'export { /** @deprecated */ a } from "./a.js";', found: 1 },
-  ])("reports $found violations for $text in $path", ({ path, text, found }) => {
-    expect(findLegacyLeaks(sourceFile(`${client}/${path}.ts`, text), paths)).toHaveLength(found);
+    'import { a } from "../store/kv/a.ts";',
+    'import type { A } from "../store/kv/a.ts";',
+    'export { a } from "../store/kv/a.ts";',
+    'import {\n  a,\n  b,\n} from "../store/kv/a.ts";',
+    'import "../store/kv/a.ts";',
+    'await import("../store/kv/a.ts");',
+    'import { a } from "../index.ts";',
+    'import { a } from "../../tools/a.ts";',
+  ])("forbids %s in a folder that does not list it", (text) => {
+    expect(messagesOf("src/raft/a.ts", text)).toEqual([expect.stringContaining("does not allow")]);
+    expect(messagesOf("src/raft/a.test.ts", text)).toEqual([]);
+  });
+
+  it("lets every folder import base", () => {
+    expect(messagesOf("src/raft/a.ts", 'import "../base/a.ts";')).toEqual([]);
+  });
+
+  it("must list every folder", () => {
+    expect(messagesOf("src/new/a.ts", "")).toEqual([expect.stringContaining("does not list")]);
+  });
+
+  it("may list neither an import that is gone nor one from a later row", () => {
+    const arrows = arrowsWith("kv", "raft");
+    expect(messagesOf("src/raft/a.ts", "", arrows)).toContain("raft does not import store/kv");
+    expect(messagesOf("src/raft/a.ts", 'import "../store/kv/a.ts";', arrows)).toEqual([
+      "raft is above store/kv",
+    ]);
   });
 });
 
-describe("findNetworkImports", () => {
-  it.each([
-    { folder: "api", statement: '{ a } from "node:net"', found: 1 },
-    { folder: "api", statement: '{ a } from "@d-engine/rpc/http2"', found: 1 },
-    { folder: "api", statement: '{ a } from "@d-engine/rpc"', found: 0 },
-    { folder: "remote", statement: 'type { A } from "@grpc/grpc-js"', found: 1 },
-    { folder: "legacy", statement: 'type { A } from "@grpc/grpc-js"', found: 0 },
-    { folder: "legacy", statement: '{ a } from "@grpc/grpc-js"', found: 1 },
-  ])(
-    "reports $found violations when $folder imports $statement",
-    ({ folder, statement, found }) => {
-      const file = sourceFile(`${client}/${folder}/b.ts`, `import ${statement};`);
-      expect(findNetworkImports(file)).toHaveLength(found);
-    },
-  );
-});
-
-it("finds an import of a deprecated name from the client", () => {
-  const index = sourceFile("index.ts", 'export { a, /** @deprecated */ type B } from "./a.js";');
-  const file = sourceFile("src/member/node/a.ts", 'import { a, type B } from "@d-engine/client";');
-  expect(findDeprecatedImports(file, deprecatedExports(index))).toMatchObject([
-    { message: expect.stringContaining("imports B") },
-  ]);
+it.each([
+  { path: "src/client/api/b.ts", from: "node:net", found: 1 },
+  { path: "src/client/api/b.ts", from: "../../wire/rpc/http2/a.ts", found: 1 },
+  { path: "src/client/api/b.ts", from: "../../wire/rpc/a.ts", found: 0 },
+  { path: "src/client/remote/b.ts", from: "node:net", found: 0 },
+])("finds $found network imports when $path imports $from", ({ path, from, found }) => {
+  expect(findNetworkImports(sourceFile(path, `import "${from}";`))).toHaveLength(found);
 });
 
 it.each([
-  { row: "core, proto", found: false },
-  { row: "core", found: true },
-  { row: "core, kv, proto", found: true },
-])('compares a package\'s imports with the table row "$row"', ({ row, found }) => {
-  const file = sourceFile(
-    "src/wire/rpc/a.ts",
-    'import "@d-engine/core";\nimport "@d-engine/proto";',
-  );
-  const mismatches = findMapMismatches(`| \`rpc\` | gRPC | ${row} |`, [file]);
-  expect(mismatches.some(({ message }) => message.startsWith("rpc "))).toBe(found);
+  { path: "src/raft/a.ts", from: "lodash", found: 1 },
+  { path: "src/store/kv/a.ts", from: "lodash", found: 1 },
+  { path: "src/store/kv/a.ts", from: "sorted-btree", found: 0 },
+  { path: "src/raft/testing/a.ts", from: "vitest", found: 0 },
+  { path: "src/cli/a.ts", from: "pino", found: 0 },
+  { path: "src/cli/a.ts", from: "d-engine/client", found: 1 },
+])("finds $found forbidden libraries when $path imports $from", ({ path, from, found }) => {
+  expect(findForbiddenLibraries(sourceFile(path, `import "${from}";`))).toHaveLength(found);
 });

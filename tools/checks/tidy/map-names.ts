@@ -9,9 +9,9 @@ export function findStaleNames(
   paths: readonly string[],
   files: readonly SourceFile[],
 ): Violation[] {
-  const spellings = paths.flatMap((path) => [`/${path}/`, `/${path.replace("/src/", "/")}/`]);
+  const spellings = paths.map((path) => `/${path}/`);
   const sources = files
-    .filter(({ path }) => /^packages\/[\w-]+\/src\/(?!.*\.test\.ts$)/.test(path))
+    .filter(({ path }) => /^src\/(?!.*\.test\.ts$)/.test(path))
     .map(({ code }) => code);
   const isPath = (name: string): boolean => {
     const segments = `/${name.replace(/\/$/, "")}/`;

@@ -1,18 +1,18 @@
-import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
+import { isProduct, lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
-const production =
-  /^packages\/(?!testing\/|simulator\/)[\w-]+\/src\/(?!.*(?:\.test\.ts$|\/testing\/))/;
+const isProduction = (path: string) =>
+  isProduct(path) && !/^src\/(?:testing|simulator|console\/web)\//.test(path);
 
 /** The folders that may open connections. They handle limits, TLS, proxies and DNS changes. */
 const allowedFolders: readonly RegExp[] = [
-  /^packages\/rpc\/src\/client\//,
-  /^packages\/server\/src\/wire\//,
-  /^packages\/backup\/src\/targets\/s3\/http-request\.ts$/,
+  /^src\/wire\/rpc\/client\//,
+  /^src\/member\/server\/wire\//,
+  /^src\/member\/backup\/targets\/s3\/http-request\.ts$/,
   // Requests to the process's own development server.
-  /^packages\/d-engine\/src\/framework\/reload-on-edits\.ts$/,
+  /^src\/framework\/reload-on-edits\.ts$/,
   // Local sockets inside a data directory.
-  /^packages\/storage\/src\/node\//,
-  /^packages\/platform\/src\//,
+  /^src\/store\/storage\/node\//,
+  /^src\/platform\//,
 ];
 
 /**
@@ -20,7 +20,7 @@ const allowedFolders: readonly RegExp[] = [
  * for a member, lack timeouts, or accept messages that the next hop rejects.
  */
 export function findStrayConnections(file: SourceFile): Violation[] {
-  if (!production.test(file.path) || allowedFolders.some((folder) => folder.test(file.path)))
+  if (!isProduction(file.path) || allowedFolders.some((folder) => folder.test(file.path)))
     return [];
   const opening =
     /\bnew (?:GrpcCalls|WebSocket|Socket|Agent)\(|(?<![.#\w])fetch\(|\b(?:net|tls|https?)\.(?:connect|createConnection|request|get)\(/g;
@@ -47,7 +47,10 @@ export function findRepeatedSizes(files: readonly SourceFile[]): Violation[] {
   const first = new Map<string, string>();
   const found: Violation[] = [];
   for (const file of files) {
-    if (!production.test(file.path) || !/^packages\/(?:rpc|client|node|server)\//.test(file.path))
+    if (
+      !isProduction(file.path) ||
+      !/^src\/(?:wire\/rpc|client|member\/(?:node|server))\//.test(file.path)
+    )
       continue;
     for (const match of file.code.matchAll(/\b(\w+(?:BytesMax|_BYTES_MAX))\s*[:=]\s*[1-9]/g)) {
       const [, name = ""] = match;

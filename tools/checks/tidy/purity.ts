@@ -1,42 +1,31 @@
-import { matches, type SourceFile, type Violation } from "./source.ts";
+import { isProduct, matches, type SourceFile, type Violation } from "./source.ts";
 
-/**
- * Sources of nondeterminism. The pure packages' compiler settings hide most of them; this covers
- * the language's built-ins and ways to bypass those settings.
- */
-const impure =
-  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|Intl|globalThis|localeCompare|toLocale\w*)\b|\brealTime\.|\bMath\.random\b|\beval\(|\bdeclare\s+(?:const|let|var|function|class|global)\b/g;
-
-/** `node` may use byte buffers and platform types, but must take time from an injected clock. */
-const impureInNode =
-  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|realTime)\b|\bMath\.random\b/g;
-
-const purePackages = /^packages\/(?:core|codec|kv)\/src\//;
-/** Shared by the packages that do I/O, which have no other dependency in common. */
+const pureFolders = /^src\/(?:base|raft|wire\/codec|store\/kv|member\/node)\//;
+/** Shared by the folders that do I/O, which have no other dependency in common. */
 export const realTimeFile = "src/base/timing/real-time.ts";
 
-const node = /^packages\/node\/src\//;
+/** The globals that read a clock, draw a random number, or reach the machine and its locale. */
+const impure =
+  /\b(?:Date|performance|setTimeout|setInterval|setImmediate|queueMicrotask|process|realTime|globalThis|Intl|localeCompare|toLocale\w*|getRandomValues|randomUUID)\b|\b(?:Math\.random|Temporal\.Now)\b|(?<![.#\w])(?:eval\(|fetch\(|console\.)/g;
 
-/**
- * Checks that `core`, `codec` and `kv` are pure, and that `node` does I/O only through interfaces.
- */
+/** The imports from Node.js that only compute. */
+const computing =
+  /^import (?:type \{[^}]*|\{(?:\s*(?:type \w+|Buffer|isUtf8|crc32|createHash|hash|timingSafeEqual|inspect|isDeepStrictEqual),?)+\s*)\} from /;
+
+/** Finds clocks, randomness and I/O in the code that must be deterministic. */
 export function findImpurity(file: SourceFile): Violation[] {
-  if (/\.test\.ts$|\/testing\//.test(file.path)) return []; // test code may be impure
-  if (file.path === realTimeFile) return [];
-  const isNode = node.test(file.path);
-  if (!isNode && !purePackages.test(file.path)) return [];
+  const { path, text } = file;
+  if (!isProduct(path) || !pureFolders.test(path) || path === realTimeFile) return [];
+  const statementOf = (specifier: string) =>
+    text.slice(text.lastIndexOf("import", text.indexOf(`"${specifier}"`)));
   const platform = file.imports
     .filter(({ specifier }) => /^node:|^@grpc\//.test(specifier))
+    .filter(({ specifier }) => !computing.test(statementOf(specifier)))
     .map(({ specifier, line }) => ({
-      path: file.path,
+      path,
       line,
-      message: `imports ${specifier}, which deterministic code may not`,
+      message: `imports ${specifier} for more than computing, which deterministic code may not`,
     }));
-  const found = matches(
-    file,
-    "code",
-    isNode ? impureInNode : impure,
-    (name) => `uses ${name}: inject time, randomness and platform APIs instead`,
-  );
-  return [...platform, ...found];
+  const advice = (name: string) => `uses ${name}: inject time, randomness and I/O instead`;
+  return [...platform, ...matches(file, "code", impure, advice)];
 }

@@ -1,12 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { findUndocumented } from "./doc-rules.ts";
-import {
-  findCycles,
-  findForbiddenDependencies,
-  findForbiddenImports,
-  findUnusedFiles,
-  type Manifest,
-} from "./import-rules.ts";
+import { findCycles, findUnusedFiles } from "./import-rules.ts";
 import { findRepeatedSizes, findStrayConnections } from "./network.ts";
 import { findImpurity } from "./purity.ts";
 import { sourceFile } from "./source.ts";
@@ -14,7 +7,6 @@ import {
   findDefaultExports,
   findLeftovers,
   findLockGaps,
-  findMisplacedTests,
   findRegistryHosts,
   findStarExports,
 } from "./text-rules.ts";
@@ -23,24 +15,14 @@ import { findBareTimers } from "./timers.ts";
 const core = "src/raft/a.ts";
 const driver = "src/member/node/driver/a.ts";
 
-const manifests: readonly Manifest[] = [
-  { folder: "core", name: "@d-engine/core", dependencies: [] },
-  { folder: "kv", name: "@d-engine/kv", dependencies: ["@d-engine/core", "sorted-btree"] },
-  { folder: "server", name: "@d-engine/server", dependencies: ["@d-engine/core", "@d-engine/kv"] },
-  { folder: "simulator", name: "@d-engine/simulator", dependencies: ["@d-engine/node"] },
-];
-
 describe("findImpurity", () => {
   it.each([
     { name: "Date", path: core, text: "const t = Date.now();" },
     { name: "Math.random", path: core, text: "const r = Math.random();" },
     { name: "a timer", path: "src/store/kv/a.ts", text: "setTimeout(f, 1);" },
     { name: "a locale", path: "src/wire/codec/a.ts", text: "a.localeCompare(b);" },
-    {
-      name: "a declaration that bypasses the compiler settings",
-      path: core,
-      text: "declare const Buffer: any;",
-    },
+    { name: "Temporal's clock", path: core, text: "const t = Temporal.Now.instant();" },
+    { name: "random bytes", path: core, text: 'import { hash, randomBytes } from "node:crypto";' },
     { name: "node:*", path: core, text: 'import { readFileSync } from "node:fs";' },
     { name: "a dynamic import of node:*", path: core, text: 'const fs = await import("node:fs");' },
     { name: "node:* in the driver", path: driver, text: 'import fs from "node:fs";' },
@@ -53,11 +35,13 @@ describe("findImpurity", () => {
   });
 
   it.each([
+    { name: "a checksum", path: core, text: 'import { crc32 } from "node:zlib";' },
+    { name: "text and bytes", path: core, text: "new TextDecoder().decode(Buffer.from(a));" },
     { name: "words in comments", path: core, text: "// Date.now() would be wrong" },
     { name: "words in strings", path: core, text: 'throw new Error("process Date");' },
     { name: "tests", path: "src/raft/a.test.ts", text: "Date.now();" },
     { name: "test helpers", path: "src/raft/testing/a.ts", text: "Date.now();" },
-    { name: "packages that may be impure", path: "src/store/storage/a.ts", text: "Date.now();" },
+    { name: "folders that may be impure", path: "src/store/storage/a.ts", text: "Date.now();" },
     {
       name: "identifiers that contain a banned word",
       path: core,
@@ -85,7 +69,7 @@ describe("findStrayConnections", () => {
 
   it.each([
     'import { createServer } from "node:net";',
-    'import { connect } from "@d-engine/client";',
+    'import { connect } from "../client/remote/connect.ts";',
     "const next = await this.#fetch();",
   ])("allows %s", (text) => {
     expect(findStrayConnections(sourceFile(path, text))).toEqual([]);
@@ -126,72 +110,12 @@ describe("findBareTimers", () => {
   });
 });
 
-describe("findForbiddenImports", () => {
-  it.each([
-    { name: "that ARROWS forbids", path: core, text: 'import { a } from "@d-engine/kv";' },
-    {
-      name: "of a type that ARROWS forbids",
-      path: core,
-      text: 'import type { A } from "@d-engine/kv";',
-    },
-    { name: "in a re-export", path: core, text: 'export { a } from "@d-engine/kv";' },
-    {
-      name: "that spans several lines",
-      path: core,
-      text: 'import {\n  a,\n  b,\n} from "@d-engine/kv";',
-    },
-    { name: "for side effects only", path: core, text: 'import "@d-engine/kv";' },
-    {
-      name: "that the manifest does not declare",
-      path: "src/store/kv/a.ts",
-      text: 'import p from "pino";',
-    },
-    { name: "of the package itself", path: core, text: 'import { a } from "@d-engine/core";' },
-    {
-      name: "of the server from the simulator",
-      path: "src/simulator/a.ts",
-      text: 'import { a } from "@d-engine/server";',
-    },
-  ])("finds an import $name", ({ path, text }) => {
-    expect(findForbiddenImports(sourceFile(path, text), manifests)).toHaveLength(1);
-  });
-
-  it.each([
-    { path: "src/store/kv/a.ts", text: 'import { a } from "@d-engine/core";' },
-    { path: "src/store/kv/a.ts", text: 'import b from "sorted-btree";' },
-    { path: "src/simulator/a.ts", text: 'import { a } from "@d-engine/node";' },
-    { path: "src/raft/a.test.ts", text: 'import { it } from "vitest";' },
-    { path: "src/raft/testing/a.ts", text: 'import { it } from "vitest";' },
-    { path: core, text: '// import { a } from "@d-engine/kv";' },
-  ])("allows $text in $path", ({ path, text }) => {
-    expect(findForbiddenImports(sourceFile(path, text), manifests)).toEqual([]);
-  });
-});
-
-describe("findForbiddenDependencies", () => {
-  it.each([
-    { name: "a dependency that ARROWS forbids", folder: "core", dependencies: ["@d-engine/kv"] },
-    { name: "any third-party package in core", folder: "core", dependencies: ["lodash"] },
-    { name: "a second third-party package in kv", folder: "kv", dependencies: ["lodash"] },
-    { name: "a package missing from ARROWS", folder: "new", dependencies: [] },
-  ])("finds $name", ({ folder, dependencies }) => {
-    const manifest = { folder, name: folder, dependencies };
-    expect(findForbiddenDependencies(manifest, manifests)).toHaveLength(1);
-  });
-
-  it("allows the dependencies listed in the dependency table (ARROWS)", () => {
-    for (const manifest of manifests.slice(0, 3)) {
-      expect(findForbiddenDependencies(manifest, manifests)).toEqual([]);
-    }
-  });
-});
-
 describe("findCycles", () => {
   it("reports a cycle once, even through re-exports", () => {
     const found = findCycles([
-      sourceFile("a.ts", 'import { type B, b } from "./x/b.js";'),
-      sourceFile("x/b.ts", 'export { c } from "../c.js";'),
-      sourceFile("c.ts", 'import { a } from "./a.js";'),
+      sourceFile("a.ts", 'import { type B, b } from "./x/b.ts";'),
+      sourceFile("x/b.ts", 'export { c } from "../c.ts";'),
+      sourceFile("c.ts", 'import { a } from "./a.ts";'),
     ]);
     expect(found.map(({ message }) => message)).toEqual([
       "is in a cycle: a.ts -> x/b.ts -> c.ts -> a.ts",
@@ -200,16 +124,16 @@ describe("findCycles", () => {
 
   it("ignores type-only imports", () => {
     const found = findCycles([
-      sourceFile("a.ts", 'import type { B } from "./b.js";'),
-      sourceFile("b.ts", 'import { a } from "./a.js";'),
+      sourceFile("a.ts", 'import type { B } from "./b.ts";'),
+      sourceFile("b.ts", 'import { a } from "./a.ts";'),
     ]);
     expect(found).toEqual([]);
   });
 
   it("allows two import paths to the same file", () => {
     const found = findCycles([
-      sourceFile("a.ts", 'import "./b.js";\nimport "./c.js";'),
-      sourceFile("b.ts", 'import "./c.js";'),
+      sourceFile("a.ts", 'import "./b.ts";\nimport "./c.ts";'),
+      sourceFile("b.ts", 'import "./c.ts";'),
       sourceFile("c.ts", ""),
     ]);
     expect(found).toEqual([]);
@@ -220,10 +144,10 @@ describe("findUnusedFiles", () => {
   it("finds a file that is never imported, but exempts entry points and tests", () => {
     const found = findUnusedFiles(
       [
-        sourceFile("p/bin.js", 'import "./dist/index.js";'),
+        sourceFile("p/bin.js", 'import "./src/index.ts";'),
         sourceFile(
           "p/src/index.ts",
-          'export { a } from "../../a.js";\nnew URL("../../w.js", import.meta.url);',
+          'export { a } from "../../a.ts";\nnew URL("../../w.ts", import.meta.url);',
         ),
         sourceFile("a.ts", ""),
         sourceFile("w.ts", ""),
@@ -260,23 +184,9 @@ describe("the export rules", () => {
   });
 
   it("find `export *` in an index file, except in the generated package", () => {
-    const text = 'export * from "./a.js";\nexport type * from "./b.js";';
+    const text = 'export * from "./a.ts";\nexport type * from "./b.ts";';
     expect(findStarExports(sourceFile("src/store/kv/index.ts", text))).toHaveLength(2);
     expect(findStarExports(sourceFile("src/wire/proto/index.ts", text))).toEqual([]);
-  });
-});
-
-describe("findMisplacedTests", () => {
-  it.each([
-    { path: "src/store/kv/a.test.ts", text: 'import { connect } from "node:net";', found: 1 },
-    {
-      path: "src/store/kv/a.test.ts",
-      text: 'import type { Socket } from "node:net";',
-      found: 0,
-    },
-    { path: "test/kv/a.test.ts", text: 'import { connect } from "node:net";', found: 0 },
-  ])("reports $found violations in $path: $text", ({ path, text, found }) => {
-    expect(findMisplacedTests(sourceFile(path, text))).toHaveLength(found);
   });
 });
 
@@ -302,46 +212,6 @@ describe("findLockGaps", () => {
     const nested = "node_modules/tool/node_modules/@tool/mac";
     const text = lock({ "node_modules/tool": tool, "node_modules/@tool/linux": {}, [nested]: {} });
     expect(findLockGaps("package-lock.json", text)).toEqual([]);
-  });
-});
-
-describe("findUndocumented", () => {
-  const indexes = new Map([["@d-engine/core", "src/raft/index.ts"]]);
-  const check = (texts: Readonly<Record<string, string>>) => {
-    const files = Object.entries(texts).map(([path, text]) => sourceFile(path, text));
-    const byPath = new Map(files.map((file) => [file.path, file]));
-    return findUndocumented(files[0]!, byPath, indexes).map(({ message }) => message);
-  };
-
-  it("finds a name whose declaration has no doc comment", () => {
-    const texts = {
-      "index.ts": 'export { a } from "./a.js";',
-      "a.ts": "// no\nexport const a = 1;",
-    };
-    expect(check(texts)).toEqual(["a has no doc comment (a.ts:2)"]);
-  });
-
-  it("follows aliases and re-exports across packages", () => {
-    const texts = {
-      "index.ts": 'export { type B as A } from "@d-engine/core";',
-      "src/raft/index.ts": 'export type { B } from "./b.js";',
-      "src/raft/b.ts": "export interface B {}",
-    };
-    expect(check(texts)).toEqual(["B has no doc comment (src/raft/b.ts:1)"]);
-  });
-
-  it("accepts documented names and third-party names", () => {
-    const texts = {
-      "index.ts": 'export { a, b } from "./a.js";\nexport { status } from "@grpc/grpc-js";',
-      "a.ts": "/** One. */\nexport const a = 1;\n/**\n * Two.\n */\nexport async function b() {}",
-    };
-    expect(check(texts)).toEqual([]);
-  });
-
-  it("finds a re-export from a missing file", () => {
-    expect(check({ "index.ts": 'export { a } from "./a.js";' })).toEqual([
-      "a is re-exported from a missing file: ./a.js",
-    ]);
   });
 });
 

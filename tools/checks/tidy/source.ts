@@ -24,6 +24,11 @@ export interface Violation {
   readonly message: string;
 }
 
+/** Whether a file is the product's code, and neither a test nor its support. */
+export function isProduct(path: string): boolean {
+  return /^src\/(?!.*(?:\.test\.ts$|\/testing\/))/.test(path);
+}
+
 export function sourceFile(path: string, text: string): SourceFile {
   const { code, comments } = separate(text);
   return { path, text, code, comments, imports: importsOf(text, code) };

@@ -1,4 +1,4 @@
-import { lineAt, matches, type SourceFile, type Violation } from "./source.ts";
+import { isProduct, lineAt, matches, type SourceFile, type Violation } from "./source.ts";
 
 /** Finds unfinished work: focused or skipped tests, and notes without an issue number. */
 export function findLeftovers(file: SourceFile): Violation[] {
@@ -28,19 +28,10 @@ export function findDefaultExports(file: SourceFile): Violation[] {
   return matches(file, "code", pattern, () => "has a default export; use a named export");
 }
 
-/** Finds `export *` in an index, which must list its names. Only its `legacy` file is exempt. */
+/** Finds `export *` in an index, which must list its names. */
 export function findStarExports(file: SourceFile): Violation[] {
-  if (!file.path.endsWith("/index.ts") || file.path.startsWith("packages/proto/")) return [];
-  const legacyLines = file.imports
-    .filter(({ specifier }) => /^\.\/legacy(?:\/index)?\.js$/.test(specifier))
-    .map(({ line }) => line);
-  const stars = matches(
-    file,
-    "code",
-    /\bexport\s+(?:type\s+)?\*/g,
-    () => "export *: list the names",
-  );
-  return stars.filter(({ line }) => !legacyLines.includes(line));
+  if (!file.path.endsWith("/index.ts") || file.path.startsWith("src/wire/proto/")) return [];
+  return matches(file, "code", /\bexport\s+(?:type\s+)?\*/g, () => "export *: list the names");
 }
 
 /** Finds registry hosts in a lock file, which would tie every checkout to that host. */
@@ -72,23 +63,8 @@ export function findLockGaps(path: string, text: string): Violation[] {
   );
 }
 
-const startsSomething = /^(?:node:(?:net|tls|https?|http2|child_process)|@grpc\/grpc-js)$/;
-
-/** Tests that use sockets or processes belong in their package's `test` folder. */
-export function findMisplacedTests({ path, imports }: SourceFile): Violation[] {
-  if (!/^packages\/[\w-]+\/src\/.*\.test\.ts$/.test(path)) return [];
-  return imports
-    .filter(({ specifier, typeOnly }) => !typeOnly && startsSomething.test(specifier))
-    .map(({ specifier, line }) => ({
-      path,
-      line,
-      message: `imports ${specifier}: move it to test/`,
-    }));
-}
-
 /** Finds product code that checks the operating system instead of using the `Platform` interface. */
 export function findPlatformChecks(file: SourceFile): Violation[] {
-  const isProduct = /^packages\/(?!platform\/)[\w-]+\/src\/(?!.*\.test\.ts$)/.test(file.path);
-  if (!isProduct) return [];
+  if (!isProduct(file.path) || file.path.startsWith("src/platform/")) return [];
   return matches(file, "code", /\bprocess\.platform\b/g, () => "use thisPlatform() instead");
 }

@@ -1,5 +1,5 @@
 import { realTimeFile } from "./purity.ts";
-import { matches, type SourceFile, type Violation } from "./source.ts";
+import { isProduct, matches, type SourceFile, type Violation } from "./source.ts";
 
 /** The files that may call `setTimeout` directly, and why that is safe. */
 const exemptFiles: Readonly<Record<string, string>> = {
@@ -25,9 +25,8 @@ const exemptFiles: Readonly<Record<string, string>> = {
  * can request with a month-long lease or an unlimited timeout. Clocks have no such limit.
  */
 export function findBareTimers(file: SourceFile): Violation[] {
-  if (!/^packages\/[\w-]+\/src\//.test(file.path) || Object.hasOwn(exemptFiles, file.path))
-    return [];
-  if (/\.test\.ts$|\/testing\/|^packages\/testing\//.test(file.path)) return [];
+  if (!isProduct(file.path) || Object.hasOwn(exemptFiles, file.path)) return [];
+  if (/^src\/(?:testing|console\/web)\//.test(file.path)) return [];
   const message = "a bare timer cannot wait more than 2^31 ms: use a clock's setTimer";
   const pattern = /(?:(?<!\.)|(?<=realTime\.))\bsetTimeout\b|\bAbortSignal\.timeout\b/g;
   return matches(file, "code", pattern, () => message);
@@ -35,9 +34,9 @@ export function findBareTimers(file: SourceFile): Violation[] {
 
 /** The code that runs in a user's process, next to that user's tests. */
 const library =
-  /^packages\/(?:platform|rpc|client|coordination|jobs|storage|server|etcd|console|d-engine)\/src\//;
-/** Code that has a process or thread of its own, or passes times to a library. */
-const ownTimers = /\/cli\/|\/engine-worker\.ts$|\/legacy\/grpc-calls\.ts$|\.test\.ts$|\/testing\//;
+  /^src\/(?:platform|wire\/rpc|client|coordination|jobs|store\/storage|member\/server|etcd|console(?!\/web)|host|framework)\//;
+/** Code that has a thread of its own, and tests. */
+const ownTimers = /\/engine-worker\.ts$|\.test\.ts$|\/testing\//;
 
 /** Finds uses of the timers and clocks that fake timers replace. */
 export function findFakeableTimers(file: SourceFile): Violation[] {

@@ -1,3 +1,4 @@
+// @group long
 import { spawnSync } from "node:child_process";
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +13,7 @@ import { LIB } from "./stage.ts";
 skipAllIf(isWindows, "the simulated machine has Unix paths");
 
 function simulate(...args: readonly (string | number)[]) {
-  const main = join(import.meta.dirname, "dist/main.js");
+  const main = join(import.meta.dirname, "main.ts");
   const options = { encoding: "utf8", maxBuffer: 2 ** 26 } as const;
   const { stdout } = spawnSync(process.execPath, [main, "--json", ...args.map(String)], options);
   return JSON.parse(stdout);

@@ -1,3 +1,4 @@
+// @group long
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { Prng } from "../../../src/simulator/prng.ts";
 import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";

@@ -1,3 +1,4 @@
+// @group long
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { RELEASES } from "../../checks/compatibility/releases.mjs";

@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -38,7 +39,7 @@ const run = (name: string, more: Partial<ChaosOptions>): Promise<ChaosReport> =>
     ...more,
   });
 
-// A short version of `npm run chaos`.
+// A short version of `npm run faults -- chaos`.
 describe("three nodes that are killed, paused, partitioned and restarted under load", () => {
   it("lose no acknowledged write and stay linearizable", async () => {
     // Membership changes take most of the time, and the simulator covers them in every run.

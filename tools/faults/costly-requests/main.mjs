@@ -1,9 +1,9 @@
 /**
- * `npm run costly-requests`: sends the costliest requests of every method to a loopback node, with
+ * `npm run faults -- costly-requests`: sends the costliest requests of every method to a loopback node, with
  * authentication off, anonymously and as a user. Fails if one blocks the event loop for over 150 ms
  * of CPU time, or raises resident memory by over 20 times `request_bytes_max`. Linux only.
  *
- *   npm run costly-requests -- --only "Txn|txn" --repo ../older-checkout
+ *   npm run faults -- costly-requests --only "Txn|txn" --repo ../older-checkout
  */
 
 import { once } from "node:events";

@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,7 +24,7 @@ const run = (name: string, rounds: number, sabotage: boolean) =>
     progress: () => undefined,
   });
 
-// A short version of `npm run crash-test`, which kills the node a hundred times or more.
+// A short version of `npm run faults -- crash-test`, which kills the node a hundred times or more.
 describe.concurrent("a node killed with SIGKILL under load", () => {
   it("keeps every acknowledged write, and applies no refused write, across 10 restarts", async () => {
     const report = await run("intact", 10, false);

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import { repeats } from "../../checks/thorough.ts";
 import { Prng } from "../../harness/index.ts";

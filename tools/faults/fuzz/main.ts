@@ -18,7 +18,7 @@ async function fuzzOne(target: FuzzTarget, seed: number, seconds: number): Promi
     `${name.padEnd(26)} ${String(executions).padStart(9)} inputs, ${share} % understood, ${findings.length} findings`,
   );
   for (const { problem, hex } of findings)
-    console.log(`  ${problem}\n  npm run fuzz -- ${name} --input ${hex}`);
+    console.log(`  ${problem}\n  npm run faults -- fuzz ${name} --input ${hex}`);
   return findings.length;
 }
 

@@ -1,3 +1,4 @@
+// @group long
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { CHECKS } from "./checks.ts";
 import { HAS_SPIN, Verifier } from "./verifier.ts";

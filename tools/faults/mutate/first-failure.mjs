@@ -14,7 +14,7 @@ export async function firstFailure({ root, env }, paths) {
   const file = join(root, ".tests.json");
   rmSync(file, { force: true });
   const reporting = ["--reporter=json", `--outputFile=${file}`];
-  const options = ["--mode=compiled", "--bail=1", "--no-file-parallelism", ...reporting];
+  const options = ["--bail=1", "--no-file-parallelism", ...reporting];
   const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...paths];
   const child = { cwd: root, env: { ...env, THOROUGH: "true" }, timeoutMs };
   const { code, output } = await runChild(process.execPath, args, child);

@@ -1,4 +1,3 @@
-import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -12,7 +11,7 @@ import { applyMutation, MUTATIONS } from "./mutations.mjs";
 const help = `Plants deliberate bugs in a copy of the sources, one at a time, and checks that each makes a
 test fail. A bug that survives reveals a gap in the tests.
 
-Usage: npm run mutate -- [options]
+Usage: npm run faults -- mutate [options]
 
   --only NAME    plant only this bug; can be repeated
   --list         list the bugs and the guarantees that they break
@@ -31,26 +30,17 @@ function named(name) {
 }
 
 /**
- * Runs a bug's tests with the bug in the source file and in its compiled module.
+ * Runs a bug's tests with the bug in the source file. Tests that need `lib` rebuild it.
  * @param {TreeCopy} copy @param {Mutation} mutation
  */
 async function failureWith(copy, mutation) {
   const path = join(copy.root, mutation.file);
-  const module = join(copy.root, mutation.file.replace(/\/src\/(.*)\.ts$/, "/dist/$1.js"));
-  const [source, compiled] = [readFileSync(path, "utf8"), readFileSync(module, "utf8")];
-  const isSimulated = mutation.tests.some((test) => test.startsWith("tools/faults/applications/"));
+  const source = readFileSync(path, "utf8");
   try {
     writeFileSync(path, applyMutation(source, mutation));
-    const args = copy.compilerArgs([mutation.file]);
-    execFileSync(process.execPath, args, { cwd: copy.root, stdio: ["ignore", 2, 2] });
-    if (readFileSync(module, "utf8") === compiled)
-      throw new Error(`${mutation.name} does not change the compiled ${mutation.file}`);
-    if (isSimulated) copy.bundle();
     return await firstFailure(copy, mutation.tests);
   } finally {
     writeFileSync(path, source);
-    writeFileSync(module, compiled);
-    if (isSimulated) copy.bundle();
   }
 }
 

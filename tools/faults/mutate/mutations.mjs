@@ -9,7 +9,7 @@ import { storeMutations } from "./store-mutations.mjs";
 
 /**
  * A deliberate bug, defined as a text replacement in one source file. List only those that
- * `npm run mutants` does not generate.
+ * `npm run faults -- mutants` does not generate.
  * @typedef {object} Mutation
  * @property {string} name a stable, unique name for `--only`
  * @property {string} breaks the guarantee that the bug breaks

@@ -1,3 +1,4 @@
+// @group processes
 import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -7,7 +8,7 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { CHECKOUT } from "./command.mjs";
 import { selectLines, UNIT_PROJECT } from "./selection.mjs";
 
-const limit = "packages/demo/src/limit.ts";
+const limit = "src/demo/limit.ts";
 const committed = `export function isEmpty(count: number): boolean {
   return count === 0 ? true : count < 0;
 }
@@ -19,7 +20,7 @@ const added = `export function limit(count: number): number {
 }
 `;
 
-/** A repository with one package, whose function `limit` is not committed yet. */
+/** A repository with one folder, whose function `limit` is not committed yet. */
 function demo(testBody = "expect([limit(1), limit(10)]).toEqual([1, 9]);") {
   const folder = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "test-gaps-")));
   onTestFinished(() => fs.rmSync(folder, { recursive: true }));
@@ -34,26 +35,22 @@ function demo(testBody = "expect([limit(1), limit(10)]).toEqual([1, 9]);") {
   const commit = () => [git("add", "."), git("commit", "-m", "a change")];
   write(".gitignore", "node_modules");
   write("package.json", '{ "type": "module" }');
-  write("tsconfig.base.json", fs.readFileSync(join(CHECKOUT, "tsconfig.base.json"), "utf8"));
   write(
     "vitest.config.ts",
-    `import { compiledModules, fromCompiled } from "${CHECKOUT}/tools/checks/compiled-sources.ts";
-    const test = { name: "${UNIT_PROJECT}", server: { deps: { external: [compiledModules] } } };
-    export default ({ mode }) => ({
-      test: { projects: [{ ...(mode === "compiled" && fromCompiled), test }] },
-    });`,
+    `const external = [/\\/src\\/.*(?<!\\.test)\\.ts$/];
+    const test = { name: "${UNIT_PROJECT}", server: { deps: { external } } };
+    export default () => ({ test: { projects: [{ test }] } });`,
   );
   write(limit, committed);
   write(
-    "packages/demo/src/limit.test.ts",
+    "src/demo/limit.test.ts",
     `import { expect, it } from "vitest";
-    import { limit } from "./limit.js";
+    import { limit } from "./limit.ts";
     it("limits", async () => { ${testBody} });`,
   );
   fs.mkdirSync(scratch);
   fs.mkdirSync(join(root, "node_modules"));
-  for (const name of ["vitest", "typescript"])
-    fs.symlinkSync(join(CHECKOUT, "node_modules", name), join(root, "node_modules", name));
+  fs.symlinkSync(join(CHECKOUT, "node_modules/vitest"), join(root, "node_modules/vitest"));
   git("init");
   commit();
   write(limit, committed + added);
@@ -97,10 +94,9 @@ describe("the selected lines", () => {
     commit();
     expect(selected()).toEqual({});
     git("branch", "--set-upstream-to=upstream");
-    write(limit, `++ packages/demo/src/other.ts\n${committed.replace("}\n", "")}${added}`);
-    for (const name of ["new.ts", "new.test.ts", "testing/bed.ts"])
-      write(`packages/demo/src/${name}`, "");
-    const whole = { "packages/demo/src/new.ts": [[1, Infinity]] };
+    write(limit, `++ src/demo/other.ts\n${committed.replace("}\n", "")}${added}`);
+    for (const name of ["new.ts", "new.test.ts", "testing/bed.ts"]) write(`src/demo/${name}`, "");
+    const whole = { "src/demo/new.ts": [[1, Infinity]] };
     expect(selected("HEAD")).toEqual({ [limit]: [[1, 1]], ...whole });
     expect(selected()[limit].flat()).toEqual([1, 1, 4, 7]);
   });
@@ -113,7 +109,7 @@ describe("the selected lines", () => {
         paths.map((path) => join(root, path)),
         undefined,
       ).get(limit);
-    expect(selected("packages/", `${limit}:2`, `${limit}:4-6`).flat()).toEqual([
+    expect(selected("src/", `${limit}:2`, `${limit}:4-6`).flat()).toEqual([
       1,
       Infinity,
       2,
@@ -121,20 +117,20 @@ describe("the selected lines", () => {
       4,
       6,
     ]);
-    expect(() => selected("packages/dem")).toThrow("has no product code");
+    expect(() => selected("src/dem")).toThrow("has no product code");
     expect(() => selected(`${limit}:6-4`)).toThrow("is not a range");
   });
 });
 
-describe("npm run untested", { timeout: 300_000 }, () => {
-  it("lists the untaken branches of the change, and the coverage of its package", async () => {
+describe("untested", { timeout: 300_000 }, () => {
+  it("lists the untaken branches of the change, and the coverage of its folder", async () => {
     const { code, stdout } = await demo().start("untested").ended;
     expect([code, ...stdout.split("\n")]).toEqual([
       1,
       `${limit}:6: never true: if (count < 0) throw count;`,
       `1 not reached by the "${UNIT_PROJECT}" tests.`,
       expect.stringContaining("Branch coverage"),
-      expect.stringMatching(/packages\/demo +50.0% \(3 of 6 branches\)/),
+      expect.stringMatching(/src\/demo +50.0% \(3 of 6 branches\)/),
       "",
     ]);
   });
@@ -146,7 +142,7 @@ describe("npm run untested", { timeout: 300_000 }, () => {
   });
 });
 
-describe("npm run mutants", { timeout: 300_000 }, () => {
+describe("mutants", { timeout: 300_000 }, () => {
   it("lists the survivors", async () => {
     const { code, stdout } = await demo().start("mutants", `${limit}:5`).ended;
     expect([code, ...stdout.split("\n")]).toEqual([

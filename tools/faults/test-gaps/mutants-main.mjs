@@ -4,20 +4,20 @@ import { join, relative } from "node:path";
 import { parseArgs } from "node:util";
 import { CHECKOUT, progress, runChild, runCommand, scratchFolder } from "./command.mjs";
 import { mutantReport } from "./mutant-report.mjs";
-import { fromRoot, selectLines, UNIT_PROJECT } from "./selection.mjs";
-import { packageOf, TreeCopy } from "./tree-copy.mjs";
+import { fromRoot, selectLines, testsNear, UNIT_PROJECT } from "./selection.mjs";
+import { TreeCopy } from "./tree-copy.mjs";
 
 const help = `Mutates lines mechanically in a copy of the tree, and lists the mutants that survive the tests
 of the project "${UNIT_PROJECT}".
 
-Usage: npm run mutants -- [options] [PATH[:FROM-TO]…]
+Usage: npm run faults -- mutants [options] [PATH[:FROM-TO]…]
 
-Without a path, it mutates the lines in packages/*/src that differ from the merge base with the
+Without a path, it mutates the lines in src that differ from the merge base with the
 upstream branch, or from HEAD. Uncommitted changes and untracked files count.
 
   --base REV     compare with the merge base with this revision
   --minutes N    stop after this time, and list what was not reached (default 10)
-  --tests PATH   run the tests in this file or folder; can be repeated (default: the mutated packages)
+  --tests PATH   run the tests in this file or folder; can be repeated (default: the nearest folders)
   --help
 
 Exit codes: 0 all were killed, 1 some survived, 2 bad arguments or a test fails without a mutant,
@@ -69,15 +69,14 @@ async function configure(copy, selection, tests) {
     mutate: [...selection].flatMap(([file, ranges]) =>
       ranges.map(([from, to]) => `${file}:${from}-${Math.min(to, 1e6)}`),
     ),
-    // Stryker's own sandbox would link the workspace packages to their originals.
+    // Stryker's own sandbox would be a second copy.
     inPlace: true,
-    ignorePatterns: ["/*", "!/packages", "dist", "lib"],
+    ignorePatterns: ["/*", "!/src"],
     disableTypeChecks: false,
     // Most strings are messages. An emptied one in a comparison repeats the mutants of the condition.
     mutator: { excludedMutations: ["StringLiteral"] },
-    buildCommand: ["node", ...copy.compilerArgs([...selection.keys()])].join(" "),
     testRunner: "vitest",
-    // Vitest cannot follow the imports of compiled modules. Stryker notes which tests run a mutant.
+    // Vitest cannot follow the imports of modules that Node.js loads. Stryker notes which tests run a mutant.
     vitest: { configFile: "mutants.config.ts", pool: "forks", related: false },
     concurrency: 1,
     // On a busy machine, a survivor must not pass for a mutant that hangs.
@@ -156,10 +155,10 @@ await runCommand(async () => {
     throw new Error(`--minutes must be above 0 and at most 1440, got "${values.minutes}"`);
   const selection = selectLines(root, positionals, values.base);
   if (selection.size === 0) {
-    console.log("No line in packages/*/src has changed. Give --base or a path.");
+    console.log("No line in src has changed. Give --base or a path.");
     return 0;
   }
-  const packages = new Set([...selection.keys()].map((file) => `${packageOf(file)}/`));
-  const tests = values.tests?.map((path) => fromRoot(root, path)) ?? [...packages];
+  const nearest = new Set([...selection.keys()].flatMap(testsNear));
+  const tests = values.tests?.map((path) => fromRoot(root, path)) ?? [...nearest];
   return await testMutants(selection, tests, minutes);
 });

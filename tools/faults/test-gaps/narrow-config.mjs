@@ -16,14 +16,13 @@ class LikelyKillerFirst extends BaseSequencer {
 }
 
 /**
- * Returns the checkout's vitest settings for Stryker: one worker that runs `include` on the
- * compiled modules.
+ * Returns the checkout's vitest settings for Stryker: one worker that runs `include`.
  * @param {(env: { mode: string }) => any} configOf the export of vitest.config.ts
  * @param {readonly string[]} include
  */
 export function narrowConfig(configOf, include) {
   /** @type {{ test: { name: string } }[]} */
-  const projects = configOf({ mode: "compiled" }).test.projects;
+  const projects = configOf({ mode: "test" }).test.projects;
   const project = projects.find(({ test }) => test.name === UNIT_PROJECT);
   const test = { ...project?.test, include, maxWorkers: 1 };
   return { test: { sequence: { sequencer: LikelyKillerFirst }, projects: [{ ...project, test }] } };

@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { join, relative, resolve } from "node:path";
+import { basename, join, relative, resolve } from "node:path";
 
 /** The vitest project whose tests run in one process. */
 export const UNIT_PROJECT = "unit";
@@ -16,8 +16,19 @@ const wholeFile = [1, Number.POSITIVE_INFINITY];
 
 /** Whether a file is the product's own code, and neither a test nor generated. @param {string} path */
 function isProduct(path) {
-  const isOther = /\.(?:test|d)\.ts$|\/src\/(?:.*\/)?(?:testing|gen)\//.test(path);
-  return /^packages\/[^/]+\/src\/.*\.ts$/.test(path) && !isOther;
+  const isOther = /\.(?:test|d)\.ts$|^src\/.*\/(?:testing|gen|web)\//.test(path);
+  return /^src\/.*\.ts$/.test(path) && !isOther;
+}
+
+/** Returns the folder of ARCHITECTURE.md's table that has a source file. @param {string} path */
+export function folderOf(path) {
+  return /^src(?:\/(?:wire|store|member))?(?:\/[^/]+(?=\/))?/.exec(path)?.[0] ?? "src";
+}
+
+/** Returns the folders with the tests that are nearest to a source file. @param {string} path */
+export function testsNear(path) {
+  const folder = folderOf(path);
+  return [`${folder}/`, `test/${basename(folder)}/`];
 }
 
 /**
@@ -40,7 +51,7 @@ export function selectLines(root, paths, base) {
     const lines = from === undefined ? wholeFile : [Number(from), Number(to)];
     if (lines[0] < 1 || lines[1] < lines[0]) throw new Error(`${given} is not a range of lines`);
     const files = sources.filter((one) => `${one}/`.startsWith(path && `${path}/`));
-    if (files.length === 0) throw new Error(`${name} has no product code in packages/*/src`);
+    if (files.length === 0) throw new Error(`${name} has no product code in src`);
     for (const file of files) selection.set(file, [...(selection.get(file) ?? []), lines]);
   }
   return selection;
@@ -62,7 +73,7 @@ function changedLines(root, base) {
   /** @type {Selection} */
   const changed = new Map();
   let path = "";
-  for (const line of git(root, ["diff", ...options, commit, "--", "packages"]).split("\n")) {
+  for (const line of git(root, ["diff", ...options, commit, "--", "src"]).split("\n")) {
     if (line.startsWith("+++ ")) path = line.slice(4).trimEnd();
     const [, first, count = "1"] = /^@@ \S+ \+(\d+)(?:,(\d+))? @@/.exec(line) ?? [];
     if (first === undefined || count === "0") continue;

@@ -8,7 +8,6 @@ import { UNIT_PROJECT } from "./selection.mjs";
 it("the commands name a project of vitest.config.ts", () => {
   expect(narrowConfig(config, ["a.test.ts"]).test.projects).toMatchObject([
     {
-      plugins: [{ name: "compiled-sources" }],
       test: { name: UNIT_PROJECT, include: ["a.test.ts"] },
     },
   ]);

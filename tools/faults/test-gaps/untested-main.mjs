@@ -2,20 +2,19 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { runChild, runCommand, scratchFolder } from "./command.mjs";
-import { fromRoot, selectLines, UNIT_PROJECT } from "./selection.mjs";
-import { packageOf } from "./tree-copy.mjs";
+import { folderOf, fromRoot, selectLines, UNIT_PROJECT } from "./selection.mjs";
 import { branchShare, untaken } from "./untaken.mjs";
 
 const help = `Lists the branches and statements that no test of the project "${UNIT_PROJECT}" reaches.
 
-Usage: npm run untested -- [options] [PATH[:FROM-TO]…]
+Usage: npm run faults -- untested [options] [PATH[:FROM-TO]…]
 
-Without a path, it looks at the lines in packages/*/src that differ from the merge base with the
+Without a path, it looks at the lines in src that differ from the merge base with the
 upstream branch, or from HEAD. Uncommitted changes and untracked files count.
 
   --base REV     compare with the merge base with this revision
   --tests PATH   run only the tests in this file or folder; can be repeated
-  --summary      print only each package's branch coverage (default path: packages)
+  --summary      print only each folder's branch coverage (default path: src)
   --help
 
 Exit codes: 0 nothing is listed, 1 something is, 2 bad arguments or a test failed.`;
@@ -30,12 +29,12 @@ async function measure(files, tests) {
   const folder = scratchFolder();
   // Vitest matches each module against each pattern, after each test file.
   const isFew = files.length <= 100;
-  const patterns = new Set(files.map((file) => (isFew ? file : `${packageOf(file)}/src/**/*.ts`)));
+  const patterns = new Set(files.map((file) => (isFew ? file : `${folderOf(file)}/**/*.ts`)));
   const coverage = [
     ...["enabled", "reportOnFailure", "reporter=json", `reportsDirectory=${folder}/coverage`],
     ...[...patterns].map((pattern) => `include=${pattern}`),
   ].map((option) => `--coverage.${option}`);
-  // The tests run from source and are counted, which makes them several times slower.
+  // The tests are counted, which makes them several times slower.
   const options = [`--project=${UNIT_PROJECT}`, "--reporter=dot", "--testTimeout=300000"];
   const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...coverage, ...tests];
   const { code, output } = await runChild(process.execPath, args, { cwd: root });
@@ -61,9 +60,9 @@ await runCommand(async () => {
     return 0;
   }
   const isAll = values.summary && positionals.length === 0 && values.base === undefined;
-  const selection = selectLines(root, isAll ? [join(root, "packages")] : positionals, values.base);
+  const selection = selectLines(root, isAll ? [join(root, "src")] : positionals, values.base);
   if (selection.size === 0) {
-    console.log("No line in packages/*/src has changed. Give --base or a path.");
+    console.log("No line in src has changed. Give --base or a path.");
     return 0;
   }
   const files = [...selection.keys()].sort();
@@ -86,8 +85,8 @@ await runCommand(async () => {
   for (const gap of gaps) console.log(gap);
   if (!values.summary) console.log(`${gaps.length} not reached by ${scope}.`);
   console.log("Branch coverage of the selected files, with all their lines:");
-  for (const folder of new Set(files.map(packageOf))) {
-    const own = files.filter((file) => packageOf(file) === folder);
+  for (const folder of new Set(files.map(folderOf))) {
+    const own = files.filter((file) => folderOf(file) === folder);
     console.log(`  ${folder.padEnd(22)} ${branchShare(own.map(coverageOf))}`);
   }
   if (failure !== undefined) throw new Error("Tests failed (see above), so this may be wrong.");

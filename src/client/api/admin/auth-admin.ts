@@ -1,7 +1,7 @@
 import { isEngineError } from "../../../base/errors.ts";
 import { authChangeKinds, authRights } from "../../../wire/codec/auth-change.ts";
 import type { AuthChangeKind, AuthRight } from "../../../wire/codec/kv-command.ts";
-import type { auth, MessageInitShape } from "../../../wire/proto/index.ts";
+import type { auth, kvCommand, MessageInitShape } from "../../../wire/proto/index.ts";
 import { isOneOf, isOptions, isSecret, isText } from "../arguments/checks.ts";
 import { declareCall } from "../arguments/declare-call.ts";
 import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
@@ -283,11 +283,11 @@ export class PortAuthAdmin implements AuthAdmin {
     const answer = await this.#port.change(
       {
         change: {
-          kind: authChangeKinds.indexOf(change),
+          kind: authChangeKinds.indexOf(change) as kvCommand.AuthChange_Kind,
           user: utf8.encode(user),
           role: utf8.encode(role),
           token: utf8.encode(token),
-          right: authRights.indexOf(right),
+          right: authRights.indexOf(right) as kvCommand.AuthRight,
           ...(span === undefined ? {} : { key: span.key }),
           ...(span?.rangeEnd === undefined ? {} : { rangeEnd: span.rangeEnd }),
         },

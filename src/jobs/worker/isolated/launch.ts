@@ -19,10 +19,10 @@ export interface LaunchListener {
   onExit(how: string, uncaught?: { readonly error: unknown }): void;
 }
 
-/** Returns the path of the compiled entry point of a runner, even when running from source. */
+/** Returns the path of the entry point of a runner. */
 export function runnerEntry(): string {
   try {
-    return createRequire(import.meta.url).resolve("#job-runner");
+    return createRequire(import.meta.url).resolve("./inside/job-runner.ts");
   } catch (cause) {
     const message =
       "work: a handler file requires the job runner of the d-engine package, which is missing: " +

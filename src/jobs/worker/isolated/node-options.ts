@@ -3,8 +3,6 @@
 /** Options that replace or wrap the main script, claim the debugger's port, or have done their work. */
 const programOnly =
   /^(?:-(?:e|p|pe|i)|--(?:eval|print|interactive|input-type|debug-port|(?:inspect|watch|test|env-file)[\w-]*))(?:=|$)/;
-/** This repository's tests resolve our packages to TypeScript, which a runner cannot load. */
-const sourceCondition = /^(?:-C|--conditions)=d-engine-source$/;
 /** A thread refuses options that apply to the whole process. These decide how modules load. */
 const aboutModules =
   /^(?:-[rC]|--(?:require|import|loader|conditions|enable-source-maps|preserve-symlinks|no-warnings|disable-warning|(?:no-)?(?:experimental-)?(?:loader|strip-types|transform-types|require-module|detect-module|default-type|vm-modules|wasm-modules|import-meta-resolve|sqlite)))(?:=|$)/;
@@ -39,6 +37,5 @@ function optionsIn(words: readonly string[]): string[][] {
 }
 
 function carriesOver(option: readonly string[]): boolean {
-  const text = option.join("=");
-  return !programOnly.test(text) && !sourceCondition.test(text);
+  return !programOnly.test(option.join("="));
 }

@@ -1,3 +1,4 @@
+// @group processes
 import { describe, expect, it } from "vitest";
 import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";
 

@@ -119,9 +119,7 @@ export function queryOf(bytes: Uint8Array): KvQuery {
  * Returns the requested consistency level, or `undefined` for the node's default. The value 0 means
  * a lease read, so only an absent field selects the default.
  */
-export function consistencyOf(
-  policy: client.ReadConsistencyPolicy | undefined,
-): Consistency | undefined {
+export function consistencyOf(policy: number | undefined): Consistency | undefined {
   switch (policy) {
     case undefined:
       return undefined;

@@ -1,7 +1,12 @@
 import { type AuthState, ROOT_ROLE } from "../../../store/kv/auth/auth-state.ts";
 import { authRights } from "../../../wire/codec/auth-change.ts";
 import { stringToKey } from "../../../wire/codec/key-string.ts";
-import { create, type MessageInitShape, auth as proto } from "../../../wire/proto/index.ts";
+import {
+  create,
+  type kvCommand,
+  type MessageInitShape,
+  auth as proto,
+} from "../../../wire/proto/index.ts";
 import { type Caller, identityOf } from "../../node/kv-node/caller.ts";
 import type { LocalNode } from "../../node/kv-node/local-node.ts";
 import type { AuthOptions } from "../../node/kv-node/node-auth.ts";
@@ -47,7 +52,7 @@ function describe(
       name: textOf(name),
       permissions: permissions.map(({ from, to, right }) => ({
         ...spanOf(from, to),
-        right: authRights.indexOf(right),
+        right: authRights.indexOf(right) as kvCommand.AuthRight,
       })),
     })),
   };

@@ -1,3 +1,4 @@
+// @group processes
 import { existsSync, mkdirSync, renameSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";

@@ -2,7 +2,6 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { isWine } from "../../../../tools/checks/platforms/skips.ts";
 import { thisPlatform } from "../../../platform/this-platform.ts";
 import { PinnedDirectory } from "./pinned-directory.ts";
 import { PinnedStore } from "./pinned-store.ts";
@@ -27,10 +26,7 @@ async function pinned() {
 }
 
 describe("PinnedStore", () => {
-  it("accepts a new identity while the member is replacing its outdated files", async ({
-    skip,
-  }) => {
-    skip(isWine, "Wine reuses the IDs of deleted files, unlike NTFS");
+  it("accepts a new identity while the member is replacing its outdated files", async () => {
     const { path, store, putIdentity } = await pinned();
     writeFileSync(join(path, "exchange.json"), "");
     rmSync(join(path, "identity.json"));

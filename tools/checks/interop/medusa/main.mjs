@@ -1,4 +1,4 @@
-/** `npm run medusa`: runs the shop in this folder in two processes, without Redis. */
+/** `npm run faults -- medusa`: runs the shop in this folder in two processes, without Redis. */
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";

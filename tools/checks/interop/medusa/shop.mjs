@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
-import { freePort, Program } from "@d-engine/harness";
+import { freePort, Program } from "../../../harness/index.ts";
 
 /** @typedef {{ program: Program, port: number }} Server */
 

@@ -2,7 +2,6 @@ import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import type { SharedConfig } from "d-engine";
 import { PATIENCE_MS, Program, parseObject, until } from "../../../harness/index.ts";
-import { compiled } from "../clients/site.ts";
 import type { History, Report } from "./history.ts";
 
 export interface MemberSetup {
@@ -10,7 +9,7 @@ export interface MemberSetup {
   readonly workload: { readonly seed: number; readonly valueBytesMax: number } | undefined;
 }
 
-const script = compiled(join(import.meta.dirname, "member-main.ts"));
+const script = join(import.meta.dirname, "member-main.ts");
 
 /** A child process that runs an engine: a node of the cluster, or a user of the shared directory. */
 export class MemberProcess {

@@ -91,5 +91,5 @@ function drawStep(random: Prng, { layout, isQuick }: PlanOptions, hasOutages: bo
 }
 
 export function replayCommand({ seed, layout, isQuick }: PlanOptions): string {
-  return `npm run backup-faults -- --seed ${seed} --layout ${layout}${isQuick ? " --quick" : ""}`;
+  return `npm run faults -- backup-faults --seed ${seed} --layout ${layout}${isQuick ? " --quick" : ""}`;
 }

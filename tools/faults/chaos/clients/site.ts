@@ -1,4 +1,3 @@
-import { basename, dirname, join, relative } from "node:path";
 import { Program } from "../../../harness/index.ts";
 import type { Host } from "../network/host.ts";
 import type { NodeLocations } from "../network/network.ts";
@@ -19,7 +18,7 @@ export class Site<Line> extends Program {
   readonly #name: string;
 
   constructor({ network, host, script, options, onLine }: SiteSetup<Line>) {
-    super([process.execPath, compiled(script), JSON.stringify(options)], {
+    super([process.execPath, script, JSON.stringify(options)], {
       prefix: network.commandPrefix(host),
       onStdout: (line) => onLine(JSON.parse(line) as Line),
     });
@@ -34,10 +33,4 @@ export class Site<Line> extends Program {
     const { status } = await this.exitWithin(timeoutMs);
     return status === 0 ? undefined : `client ${this.#name}: ${this.exitMessage}`;
   }
-}
-
-/** Returns the compiled path of a script in a subfolder of `chaos`, even when run from source. */
-export function compiled(script: string): string {
-  const chaos = dirname(dirname(script));
-  return basename(chaos) === "dist" ? script : join(chaos, "dist", relative(chaos, script));
 }

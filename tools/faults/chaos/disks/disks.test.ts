@@ -1,3 +1,4 @@
+// @group long
 import { it } from "vitest";
 import { DISK_SCENARIOS } from "./every-scenario.ts";
 import { whyNot } from "./machine.ts";

@@ -41,5 +41,5 @@ function encode(service: string): Buffer {
 
 function decode(bytes: Buffer): string {
   const { status } = fromBinary(health.HealthCheckResponseSchema, bytes);
-  return health.HealthCheckResponse_ServingStatus[status];
+  return health.HealthCheckResponse_ServingStatusSchema.value[status]?.name ?? String(status);
 }

@@ -85,8 +85,8 @@ export class EtcdClient {
     const value = this.#value();
     const compare =
       expect === undefined
-        ? { target: 0, targetUnion: { case: "version" as const, value: 0n } }
-        : { target: 3, targetUnion: { case: "value" as const, value: bytes(expect) } };
+        ? { target: 0 as const, targetUnion: { case: "version" as const, value: 0n } }
+        : { target: 3 as const, targetUnion: { case: "value" as const, value: bytes(expect) } };
     const put = { key: bytes(key), value: bytes(value) };
     const request = {
       compare: [{ key: bytes(key), ...compare }],

@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,7 +30,7 @@ const run = (how: "kill" | "stop", times: number): Promise<FailoverReport> =>
     progress: () => undefined,
   });
 
-// A short version of `npm run failover`, which forces 200 failovers and enforces the time limits.
+// A short version of `npm run faults -- failover`, which forces 200 failovers and enforces the time limits.
 describe.concurrent("a cluster that loses its leader under load", () => {
   it("recovers from kill -9 within a few election timeouts and loses no acknowledged write", async () => {
     const report = await run("kill", 3);

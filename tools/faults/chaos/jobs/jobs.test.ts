@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +13,7 @@ const build = join(import.meta.dirname, "../../../..");
 /** These faults hit the engine, which is the same for both APIs. */
 const repeated = ["bullmq pool", "bullmq expiry"];
 
-// A short version of `npm run job-faults`.
+// A short version of `npm run faults -- job-faults`.
 const rounds = APIS.flatMap((api) =>
   ALL_ROUNDS.filter((round) => roundOptions(seed, api, round, "quick")).map((round) => ({
     api,

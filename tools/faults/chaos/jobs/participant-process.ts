@@ -1,7 +1,6 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CalledProcess, type Calls, type Exit } from "../../../harness/index.ts";
-import { compiled } from "../clients/site.ts";
 import { MEASURED_ENVIRONMENT } from "../leaks/read-usage.ts";
 import type { ApplicationOptions } from "./application/application-plan.ts";
 import type { FeatureOptions } from "./features/feature-plan.ts";
@@ -28,7 +27,7 @@ interface CommonCalls {
   block(forMs: number, computes: boolean): void;
 }
 
-const script = compiled(join(import.meta.dirname, "participant-main.ts"));
+const script = join(import.meta.dirname, "participant-main.ts");
 
 /** A child process that shares the round's directory, and runs the `Role` of that round. */
 export class ParticipantProcess<Role> extends CalledProcess<Role> {

@@ -112,7 +112,7 @@ export function replayCommand(
     "scale" in options
       ? ["queue", options.scale === "quick"]
       : [options.api, !options.hasLongBlock];
-  return `npm run job-faults -- --seed ${seed} --api ${api} --round ${round}${isQuick ? " --quick" : ""}`;
+  return `npm run faults -- job-faults --seed ${seed} --api ${api} --round ${round}${isQuick ? " --quick" : ""}`;
 }
 
 export function jobsOf({ backlog, faults }: Plan): Map<string, PlannedJob> {

@@ -2,7 +2,6 @@ import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { SharedConfig } from "d-engine";
 import { CalledProcess } from "../../../harness/index.ts";
-import { compiled } from "../clients/site.ts";
 import { type Growth, growthsOf, KIB, type Limits, MIB } from "./growth.ts";
 import { type Census, compareCensuses, readCensus } from "./heap-census.ts";
 import type { MeasuredProcess } from "./measured-process.ts";
@@ -23,7 +22,7 @@ const objectBytesMax = { host: 192 * KIB, guest: 64 * KIB, visitor: 32 * KIB };
  * 4,096 uploads, so more of them would look like a leak.
  */
 const [visits, kills] = [30, 4];
-const script = compiled(join(import.meta.dirname, "measured-main.ts"));
+const script = join(import.meta.dirname, "measured-main.ts");
 
 /** Runs rounds of operations in processes that share a directory, and measures what stays behind. */
 export class LeakCheck implements AsyncDisposable {

@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,7 +7,7 @@ import { hasGlibc } from "./allocator.ts";
 import { leaksOf } from "./growth.ts";
 import { LeakCheck } from "./leak-check.ts";
 
-// `npm run leaks -- --only KIND` narrows a failure down.
+// `npm run faults -- leaks --only KIND` narrows a failure down.
 describe("a host and its guests", { timeout: 300_000 }, () => {
   let check: LeakCheck;
   beforeAll(async () => {

@@ -1,13 +1,13 @@
+// @group long
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
-import { compiled } from "../clients/site.ts";
 import { hasGlibc } from "./allocator.ts";
 import { MIB } from "./growth.ts";
 import { MEASURED_ENVIRONMENT } from "./read-usage.ts";
 
-const module = pathToFileURL(compiled(join(import.meta.dirname, "read-usage.ts")));
+const module = pathToFileURL(join(import.meta.dirname, "read-usage.ts"));
 /** Leaves 32 MiB of gaps in the heap, and then leaks 16 MiB into them. */
 const nativeProgram = `
   import koffi from "koffi";

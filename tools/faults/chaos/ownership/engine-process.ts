@@ -42,11 +42,7 @@ interface Message {
   readonly atMs?: number;
 }
 
-/** Resolves to the same file whether this module runs from source or from `dist`. */
-const script = join(
-  import.meta.dirname.replace(/[/\\]dist([/\\]ownership)$/, "$1"),
-  "engine-main.mjs",
-);
+const script = join(import.meta.dirname, "engine-main.mjs");
 const descriptorsMax = 256;
 
 /** A child process that runs an engine. Unix only. */

@@ -1,3 +1,4 @@
+// @group long
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -5,7 +6,6 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { it } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { compiled } from "../clients/site.ts";
 import { isolated, whyNoPods } from "./enter.ts";
 import type { IpVersionRun } from "./ip-version-main.ts";
 
@@ -57,7 +57,7 @@ it.concurrent.for([
       })),
       healthCheck: JSON.parse(/^ +CMD (\[.*\])$/m.exec(dockerfile)![1]!),
     };
-    const script = compiled(join(import.meta.dirname, "ip-version-main.ts"));
+    const script = join(import.meta.dirname, "ip-version-main.ts");
     const [command, ...args] = [
       ...isolated("/dev/null"),
       process.execPath,

@@ -2,7 +2,6 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Program, parseObject } from "../../../harness/index.ts";
-import { compiled } from "../clients/site.ts";
 import { isolated } from "./enter.ts";
 import type { InsideOptions, PodsReport } from "./run-inside.ts";
 
@@ -32,7 +31,7 @@ export async function runPods({
   writeFileSync(resolvConf, "");
   const inside: InsideOptions = { ...options, resolvConf };
   const prefix = isolated(resolvConf);
-  const command = [process.execPath, compiled(script), JSON.stringify(inside)];
+  const command = [process.execPath, script, JSON.stringify(inside)];
   const run = new Program(command, { prefix, onStderr: progress });
   signal?.addEventListener("abort", () => run.signal("SIGKILL"));
   const report = parseObject((await run.exited).stdout) as PodsReport | undefined;

@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +8,7 @@ import { hasMinio } from "../../../harness/index.ts";
 import { LAYOUTS, replayCommand } from "../backups/plan.ts";
 import { runRound } from "../backups/run-round.ts";
 
-// A short version of `npm run backup-faults`.
+// A short version of `npm run faults -- backup-faults`.
 describe("continuous backup under faults", () => {
   it.concurrent.for(LAYOUTS)(
     "restores the original at a revision no older than the reported lag (%s)",

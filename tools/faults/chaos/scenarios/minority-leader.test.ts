@@ -1,3 +1,4 @@
+// @group long
 import { setTimeout as pause } from "node:timers/promises";
 import {
   type Consistency,

@@ -1,3 +1,4 @@
+// @group long
 import { describe, expect, it } from "vitest";
 import type { JudgedLoad } from "../clients/judged-load.ts";
 import type { Host } from "../network/host.ts";

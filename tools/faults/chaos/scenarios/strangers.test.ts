@@ -1,3 +1,4 @@
+// @group long
 import { rmSync } from "node:fs";
 import { connectLazily } from "d-engine/client";
 import { describe, expect, it } from "vitest";

@@ -1,3 +1,4 @@
+// @group long
 import { mkdtempSync, rmSync } from "node:fs";
 import { type ClientHttp2Stream, connect as connectHttp2, constants } from "node:http2";
 import { tmpdir } from "node:os";

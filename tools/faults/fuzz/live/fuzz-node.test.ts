@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import { fuzzNode } from "./fuzz-node.ts";
 

@@ -44,7 +44,7 @@ export async function fuzzNode({ seed, from, inputs, seconds }: LiveRun): Promis
       if (number % tidyEvery === 0) await node.tidy();
       if ((number + 1) % logInEvery === 0) await node.logIn();
     } catch (cause) {
-      const command = `npm run fuzz:node -- --seed ${seed} --from ${number} --inputs 1`;
+      const command = `npm run faults -- fuzz-node --seed ${seed} --from ${number} --inputs 1`;
       throw new Error(`input ${number} (${input.kind}): ${command}`, { cause });
     }
   }

@@ -2,7 +2,7 @@ import { option, printReport, runTool } from "../../../harness/index.ts";
 import { fuzzNode } from "./fuzz-node.ts";
 
 await runTool({
-  name: "fuzz:node",
+  name: "fuzz-node",
   about: "Sends corrupted connections to a node, which must keep serving within its memory.",
   options: {
     seconds: option.positive("how long to run", 60),

@@ -1,3 +1,4 @@
+// @group long
 import { expect, it } from "vitest";
 import { LOG_ORIGIN, type LogIndex, type NodeId, type Term } from "../../../../base/ids.ts";
 import { silentLogger } from "../../../../base/ports/logger.ts";

@@ -32,7 +32,7 @@ export async function playApplication(
     const target = build === ROOT ? "" : ` --build ${build}`;
     console.log(`data and journal: ${folder}`);
     console.log(
-      `replay: npm run job-faults -- --round application --minutes ${minutes} --seed ${seed}${target}`,
+      `replay: npm run faults -- job-faults --round application --minutes ${minutes} --seed ${seed}${target}`,
     );
     return false;
   }

@@ -3,23 +3,16 @@
  * JavaScript module. Bundlers and file tracers carry a module along, but miss files that are read.
  */
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { build } from "rolldown";
+import { root } from "./entries.mjs";
 
-const self = fileURLToPath(import.meta.url);
-const root = join(self, "..", "..", "..");
 const web = join(root, "src/console/web");
 const charts = join(root, "node_modules/uplot/dist");
 
-/** The generated module. It exports the `PageFiles` of `src/console/assets.ts`. */
-export const pageModule = join(root, "packages/console/dist/page-files.cjs");
-
-/** Writes `pageModule` if one of its sources is newer. */
-export async function buildConsolePage() {
-  const madeMs = statSync(pageModule, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const sources = [self, charts, ...readdirSync(web).map((name) => join(web, name))];
-  if (sources.every((path) => statSync(path).mtimeMs <= madeMs)) return;
+/** Returns the text of a module that exports the `PageFiles` of `src/console/assets.ts`. */
+export async function consolePage() {
   const styles = [read(charts, "uPlot.min.css"), read(web, "style.css"), read(web, "queues.css")];
   const files = [
     { file: "main.js", contentType: "text/javascript; charset=utf-8", body: await script() },
@@ -34,14 +27,10 @@ export async function buildConsolePage() {
     html = html.replaceAll(`"./${file}"`, `"?asset=${name}"`);
     return [name, asset];
   });
-  writeFileSync(
-    pageModule,
-    `exports.html = ${JSON.stringify(html)};\nexports.assets = new Map(${JSON.stringify(assets)});\n`,
-  );
+  return `exports.html = ${JSON.stringify(html)};\nexports.assets = new Map(${JSON.stringify(assets)});\n`;
 }
 
 async function script() {
-  const { build } = await import("rolldown");
   const { output } = await build({
     cwd: root,
     input: join(web, "main.ts"),
