@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { isEngineError } from "../base/errors.ts";
+import { textOf } from "../base/text.ts";
 import type { Bytes } from "../client/api/client-types.ts";
 import type { EngineClient } from "../client/api/engine-client.ts";
-import { compareBytes } from "../client/api/key-selection.ts";
 import type { TxnStep } from "../client/api/kv/txn-steps.ts";
 import type { KeyRecord } from "../client/api/watch-types.ts";
 import { hashedKey, hashedPrefix, isLong, isNested, keyOf } from "./entry-keys.ts";
@@ -14,12 +14,6 @@ export type Entry = readonly [name: string, text: string];
 
 /** Keys per page. */
 const pageKeys = 500;
-const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
-
-/** Decodes UTF-8, and keeps a leading byte order mark. */
-export function textOf(bytes: Uint8Array): string {
-  return utf8.decode(bytes);
-}
 
 /**
  * The named texts of one store, which expire by the wall clock. A value is the text itself. If the
@@ -147,7 +141,7 @@ export class Entries {
   /** Returns the name that `key` has, or had at `revision`. `undefined` if it is not in this store. */
   async nameAt(key: Uint8Array, revision?: number): Promise<string | undefined> {
     const hashed = hashedPrefix(this.#claim.prefix);
-    if (compareBytes(key.subarray(0, hashed.length), hashed) !== 0) return this.#plainNameOf(key);
+    if (Buffer.compare(key.subarray(0, hashed.length), hashed) !== 0) return this.#plainNameOf(key);
     const { entries } = await this.#client.range(key, revision === undefined ? {} : { revision });
     return entries[0] && hashedEntry(entries[0].value)[0];
   }

@@ -1,5 +1,5 @@
 import type { EngineClient } from "../client/api/engine-client.ts";
-import { afterPrefix, compareBytes } from "../client/api/key-selection.ts";
+import { afterPrefix } from "../client/api/key-selection.ts";
 
 export interface RemoveOptions {
   /** Prefixes whose keys are kept. */
@@ -28,19 +28,15 @@ export async function removeAll(
 /** Splits the range of `prefix` at the ranges of `except`. */
 function spansOf(prefix: string, except: readonly string[]): Span[] {
   if (except.some((kept) => prefix.startsWith(kept))) return [];
-  const inside = except.filter((kept) => kept.startsWith(prefix)).map(bytesOf);
+  const inside = except.filter((kept) => kept.startsWith(prefix)).map((kept) => Buffer.from(kept));
   const spans: Span[] = [];
-  let start = bytesOf(prefix);
-  for (const kept of inside.sort(compareBytes)) {
-    if (compareBytes(kept, start) < 0) continue;
-    if (compareBytes(start, kept) < 0) spans.push({ start, end: kept });
+  let start: Uint8Array = Buffer.from(prefix);
+  for (const kept of inside.sort(Buffer.compare)) {
+    if (Buffer.compare(kept, start) < 0) continue;
+    if (Buffer.compare(start, kept) < 0) spans.push({ start, end: kept });
     start = afterPrefix(kept);
   }
-  return [...spans, { start, end: prefix === "" ? undefined : afterPrefix(bytesOf(prefix)) }];
-}
-
-function bytesOf(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
+  return [...spans, { start, end: prefix === "" ? undefined : afterPrefix(Buffer.from(prefix)) }];
 }
 
 /** Deletes the keys of `span`, in batches if there are too many for one command. */

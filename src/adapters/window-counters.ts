@@ -1,4 +1,5 @@
 import { EngineError } from "../base/errors.ts";
+import { textOf } from "../base/text.ts";
 import { shownArgument } from "../client/api/arguments/shown-argument.ts";
 import type { Bytes } from "../client/api/client-types.ts";
 import type { EngineClient } from "../client/api/engine-client.ts";
@@ -6,7 +7,6 @@ import type { TxnCondition, TxnStep } from "../client/api/kv/txn-steps.ts";
 import { toBytes } from "../client/api/to-bytes.ts";
 import { addToKey } from "../coordination/counter/add-to-key.ts";
 import { waits, withClient } from "../coordination/promised/with-client.ts";
-import { textOf } from "./entries.ts";
 import { ttlOf } from "./expiry.ts";
 import { deletesOf, endsMsOf, WindowKeySpace, type WindowKeys } from "./window-keys.ts";
 

@@ -1,8 +1,9 @@
+import { textOf } from "../base/text.ts";
 import type { Bytes } from "../client/api/client-types.ts";
 import type { EngineClient } from "../client/api/engine-client.ts";
 import type { TxnStep } from "../client/api/kv/txn-steps.ts";
 import type { KeyRecord } from "../client/api/watch-types.ts";
-import { Entries, textOf } from "./entries.ts";
+import { Entries } from "./entries.ts";
 import { claimPrefix } from "./prefix-claims.ts";
 import { warn } from "./warn.ts";
 

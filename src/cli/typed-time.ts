@@ -28,34 +28,35 @@ export function readTime(given: string): TypedTime | undefined {
   if (match === null) return undefined;
   const [, year, month, day, hour, minute, second = "00", fraction = "0"] = match;
   const [utc, offsetHours, offsetMinutes = "00"] = match.slice(8);
-  const date = `${year}-${month}-${day}`;
-  const time = `${date}T${hour}:${minute}:${second}.${fraction}`;
-  const zone = offsetHours ? `${offsetHours}:${offsetMinutes}` : utc ? "Z" : "";
-  const atMs = Date.parse(time + zone);
-  // `Date.parse` would take February 30 for a day in March.
-  if (Number.isNaN(atMs) || !new Date(date).toISOString().startsWith(date)) {
-    throw new InvalidArgumentError(
-      "There is no such date. Use a date and time with an offset, in the order year, month, day.",
-    );
+  const time = refusing(
+    () =>
+      Temporal.PlainDateTime.from(
+        `${year}-${month}-${day}T${hour}:${minute}:${second}.${fraction.slice(0, 3)}`,
+      ),
+    noSuchDate,
+  );
+  const zone = offsetHours ? `${offsetHours}:${offsetMinutes}` : utc && "UTC";
+  const { epochMilliseconds } = refusing(
+    () => time.toZonedDateTime(zone ?? Temporal.Now.timeZoneId(), { disambiguation: "reject" }),
+    zone === undefined ? notOnce : noSuchDate,
+  );
+  return { atMs: epochMilliseconds, isLocal: zone === undefined };
+}
+
+const noSuchDate =
+  "There is no such date. Use a date and time with an offset, in the order year, month, day.";
+const notOnce =
+  "The local clock skips or repeats this time. Add its offset, such as +01:00, or UTC.";
+
+function refusing<T>(read: () => T, message: string): T {
+  try {
+    return read();
+  } catch {
+    throw new InvalidArgumentError(message);
   }
-  if (zone === "" && !occursOnce(Date.parse(`${time}Z`))) {
-    throw new InvalidArgumentError(
-      "The local clock skips or repeats this time. Add its offset, such as +01:00, or UTC.",
-    );
-  }
-  return { atMs, isLocal: zone === "" };
 }
 
 /** Removes the spaces and quotes that come with a pasted value. */
 export function unquoted(text: string): string {
   return text.trim().replace(/^(["'])(.*)\1,?$/, "$2");
-}
-
-const dayMs = 86_400_000;
-
-/** `shownMs` is a reading of the local clock, taken as UTC. */
-function occursOnce(shownMs: number): boolean {
-  const offsetAt = (ms: number): number => new Date(ms).getTimezoneOffset() * 60_000;
-  const offsets = new Set([offsetAt(shownMs - dayMs), offsetAt(shownMs + dayMs)]);
-  return [...offsets].filter((offset) => offsetAt(shownMs + offset) === offset).length === 1;
 }

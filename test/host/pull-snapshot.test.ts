@@ -1,5 +1,4 @@
 // @group processes
-import { crc32 } from "node:zlib";
 import { expect, it } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
 import { silentLogger } from "../../src/base/ports/logger.ts";
@@ -20,7 +19,6 @@ it("pullSnapshot downloads a real leader's state into a joining node's storage",
     endpoints: [endpoint],
     identity: { clusterId, nodeId: nodeId(2), instanceId: "2".repeat(32), featureLevel: 1 },
     snapshots: opened.snapshots!,
-    crc32,
     logger: silentLogger,
   });
   const file = await opened.snapshots!.open(label!.lastIncluded);

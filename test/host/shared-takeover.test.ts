@@ -2,7 +2,6 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { crc32 } from "node:zlib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { RemoteClient } from "../../src/client/index.ts";
 import { acquireLock } from "../../src/coordination/index.ts";
@@ -151,7 +150,7 @@ describe("processes of different versions that share a directory", () => {
     const path = join(dataDir, "identity.json");
     const readable = readFileSync(path, "utf8");
     const newer = { ...JSON.parse(readable), crc32: undefined, format: 1_000 };
-    writeFileSync(path, formatCheckedJson(newer, crc32));
+    writeFileSync(path, formatCheckedJson(newer));
     const logged: unknown[] = [];
     const error = (_line: string, fields?: object) => void logged.push(fields);
     const logger = { info: () => undefined, warn: () => undefined, error };

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { EngineError, isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import type { KeyRecord, Watch } from "../../client/api/watch-types.ts";
 import { isPassing } from "../../coordination/internal/passing-errors.ts";
@@ -8,7 +9,6 @@ import { connectionClosed } from "./errors.ts";
 import type { EventFields } from "./events.ts";
 import type { QueueKeys } from "./queue-keys.ts";
 import type { Batcher } from "./store/batcher.ts";
-import { textOf } from "./store/cache.ts";
 
 /** An event with its id, `REVISION-INDEX`. */
 export type StreamEntry = [id: string, fields: string[]];

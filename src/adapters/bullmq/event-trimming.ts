@@ -1,10 +1,10 @@
 import { isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import { isPassing } from "../../coordination/internal/passing-errors.ts";
 import { removeSpan } from "../remove-all.ts";
 import type { QueueKeys } from "./queue-keys.ts";
 import type { Meta } from "./queue-meta.ts";
-import { textOf } from "./store/cache.ts";
 import { readCounts, readEntries, readJson, type Store } from "./store/reads.ts";
 import { warnAbout } from "./warn-about.ts";
 

@@ -1,6 +1,7 @@
+import { textOf } from "../../base/text.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import type { TxnStep } from "../../client/api/kv/txn-steps.ts";
-import { type Entries, textOf } from "../entries.ts";
+import type { Entries } from "../entries.ts";
 import { isNested, isStorable } from "../entry-keys.ts";
 import type { PrefixClaim } from "../prefix-claims.ts";
 

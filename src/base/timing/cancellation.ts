@@ -1,6 +1,6 @@
 import type { CancelSignal } from "../ports/cancel-signal.ts";
 
-/** A replacement for `AbortController` and its signal that is about 50 times cheaper. */
+/** A replacement for `AbortController` and its signal, whose listeners cost far less. */
 export class Cancellation implements CancelSignal {
   aborted = false;
   reason: unknown;

@@ -50,7 +50,7 @@ function spanWith(selection: KeySelection, copyOf: typeof ownCopy): KeySpan {
   const key = given.length === 0 ? Uint8Array.of(0) : given;
   if (selection.end === undefined) return { key, rangeEnd: new Uint8Array(0) };
   const rangeEnd = copyOf(selection.end, "end");
-  if (compareBytes(key, rangeEnd) < 0) return { key, rangeEnd };
+  if (Buffer.compare(key, rangeEnd) < 0) return { key, rangeEnd };
   throw new EngineError("INVALID_REQUEST", "the end of a range must be greater than its start");
 }
 
@@ -65,15 +65,6 @@ function toEndOfPrefix(bytes: Uint8Array): Uint8Array {
   while (length > 0 && bytes[length - 1] === 0xff) length -= 1;
   if (length > 0) bytes[length - 1] = (bytes[length - 1] ?? 0) + 1;
   return length === bytes.length ? bytes : bytes.slice(0, length);
-}
-
-export function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  const length = Math.min(a.length, b.length);
-  for (let at = 0; at < length; at += 1) {
-    const difference = (a[at] ?? 0) - (b[at] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
 }
 
 function ownCopy(bytes: Bytes, what: string): Uint8Array {

@@ -40,7 +40,3 @@ export function integerOf(
   }
   throw invalid(`${name} must be an integer from ${min} to ${max}`);
 }
-
-export function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
-}

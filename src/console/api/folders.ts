@@ -3,7 +3,7 @@ import type { KeyDescription, KeyFolder } from "../../client/api/admin/space-typ
 import type { Fields } from "../http/read-json.ts";
 import type { ExpiringKeyAnswer, FolderAnswer } from "../space-api-types.ts";
 import type { StoreContext } from "./call.ts";
-import { base64, bytesOf, flagOf } from "./fields.ts";
+import { bytesOf, flagOf } from "./fields.ts";
 import { listKeys, readKey } from "./keys.ts";
 
 const pageEntries = 50;
@@ -41,9 +41,9 @@ export async function readExpiringKey(
 }
 
 function entryOf(entry: KeyFolder | KeyDescription): FolderAnswer["entries"][number] {
-  if (entry.kind === "folder") return { key: base64(entry.key), keys: entry.keys };
+  if (entry.kind === "folder") return { key: entry.key.toBase64(), keys: entry.keys };
   const { kind: _, key, valueStart, ...facts } = entry;
-  return { ...facts, key: base64(key), preview: base64(valueStart) };
+  return { ...facts, key: key.toBase64(), preview: valueStart.toBase64() };
 }
 
 /** The host of a directory may be older than 0.4.0, and know neither folders nor expiry. */

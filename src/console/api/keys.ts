@@ -6,7 +6,7 @@ import { INTERNAL_SPAN, surroundsInternal, withoutInternal } from "../store/inte
 import { rangeOf, type Store } from "../store/store.ts";
 import type { StoreContext } from "./call.ts";
 import { entryOf } from "./entries.ts";
-import { base64, bytesOf, flagOf, integerOf } from "./fields.ts";
+import { bytesOf, flagOf, integerOf } from "./fields.ts";
 import { leaseEntry } from "./leases.ts";
 
 const pageKeysMax = 200;
@@ -57,7 +57,7 @@ export async function readKey(fields: Fields, { store }: StoreContext): Promise<
   if (pair === undefined) return { entry: null, value: "", lease: null, revision };
   return {
     entry: entryOf(pair),
-    value: base64(pair.value.subarray(0, valueBytesShown)),
+    value: pair.value.subarray(0, valueBytesShown).toBase64(),
     lease: pair.lease === 0 ? null : await leaseEntry(pair.lease, store),
     revision,
   };

@@ -3,7 +3,7 @@ import type { LeaseEntry, LeasesAnswer } from "../api-types.ts";
 import type { Fields } from "../http/read-json.ts";
 import type { Store } from "../store/store.ts";
 import type { StoreContext } from "./call.ts";
-import { base64, integerOf } from "./fields.ts";
+import { integerOf } from "./fields.ts";
 
 const pageLeases = 100;
 /** Maximum number of keys listed per lease. */
@@ -28,7 +28,13 @@ export async function leaseEntry(id: number, store: Store): Promise<LeaseEntry |
   const { ttlMs, remainingMs, keys } = lease;
   if (ttlMs === 0) return null;
   const keyCount = found === undefined ? null : keys.length;
-  return { id, ttlMs, remainingMs, keyCount, keys: keys.slice(0, keysShown).map(base64) };
+  return {
+    id,
+    ttlMs,
+    remainingMs,
+    keyCount,
+    keys: keys.slice(0, keysShown).map((key) => key.toBase64()),
+  };
 }
 
 /** Returns `undefined` unless the caller may read all of the lease's keys. */

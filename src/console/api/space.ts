@@ -1,7 +1,7 @@
 import type { Fields } from "../http/read-json.ts";
 import type { CompactAnswer, SpaceAnswer } from "../space-api-types.ts";
 import type { StoreContext } from "./call.ts";
-import { base64, bytesOf, flagOf } from "./fields.ts";
+import { bytesOf, flagOf } from "./fields.ts";
 
 /** Returns the node's space, with the largest parts of the keys with `prefix` unless `totalsOnly`. */
 export async function readSpace(fields: Fields, context: StoreContext): Promise<SpaceAnswer> {
@@ -11,7 +11,7 @@ export async function readSpace(fields: Fields, context: StoreContext): Promise<
   );
   const totals = { nodeId, usage, directory: directory ?? null };
   if (contents === undefined) return { ...totals, contents: null };
-  const prefixes = contents.prefixes.map((one) => ({ ...one, prefix: base64(one.prefix) }));
+  const prefixes = contents.prefixes.map((one) => ({ ...one, prefix: one.prefix.toBase64() }));
   return { ...totals, contents: { ...contents, prefixes } };
 }
 

@@ -8,7 +8,7 @@ import { isInternal, surroundsInternal } from "../store/internal-keys.ts";
 import type { Change, ChangeSink } from "../store/store.ts";
 import type { StoreContext } from "./call.ts";
 import { entryOf } from "./entries.ts";
-import { base64, bytesOf, flagOf, integerOf } from "./fields.ts";
+import { bytesOf, flagOf, integerOf } from "./fields.ts";
 
 /** Updates the page no faster than people can read, showing only the newest changes. */
 const flushEveryMs = 250;
@@ -68,7 +68,7 @@ function changeEntry(change: Change): ChangeEntry {
   return {
     kind: pair === undefined ? "delete" : "put",
     revision: change.revision,
-    key: base64(stringToKey(change.key)),
+    key: stringToKey(change.key).toBase64(),
     entry: pair === undefined ? null : entryOf(pair),
   };
 }

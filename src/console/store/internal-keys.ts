@@ -1,4 +1,4 @@
-import { afterPrefix, compareBytes } from "../../client/api/key-selection.ts";
+import { afterPrefix } from "../../client/api/key-selection.ts";
 import { recipesRoot } from "../../coordination/recipe-keys.ts";
 import { keyToString, stringToKey } from "../../wire/codec/key-string.ts";
 import type { KeySpan } from "../../wire/codec/kv-command.ts";
@@ -22,8 +22,8 @@ export function surroundsInternal(prefix: Uint8Array): boolean {
 
 /** Splits a span that reaches past the internal keys into the parts before and after them. */
 export function withoutInternal({ key, rangeEnd }: KeySpan): KeySpan[] {
-  const isBefore = compareBytes(key, INTERNAL_SPAN.key) < 0;
-  const isAfter = compareBytes(key, INTERNAL_SPAN.rangeEnd) > 0;
+  const isBefore = Buffer.compare(key, INTERNAL_SPAN.key) < 0;
+  const isAfter = Buffer.compare(key, INTERNAL_SPAN.rangeEnd) > 0;
   const rest = { key: isAfter ? key : INTERNAL_SPAN.rangeEnd, rangeEnd };
   return isBefore ? [{ key, rangeEnd: INTERNAL_SPAN.key }, rest] : [rest];
 }

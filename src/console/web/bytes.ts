@@ -3,18 +3,8 @@ import { indentJson } from "./indent-json.ts";
 
 export type ValueForm = "text" | "json" | "hex";
 
-export function toBase64(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += String.fromCharCode(byte);
-  return btoa(text);
-}
-
-export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
-  return Uint8Array.from(atob(text), (char) => char.charCodeAt(0));
-}
-
 export function textToBase64(text: string): string {
-  return toBase64(new TextEncoder().encode(text));
+  return new TextEncoder().encode(text).toBase64();
 }
 
 /**
@@ -40,7 +30,7 @@ export function asText(bytes: Uint8Array, isCut = false): string | undefined {
 
 /** Formats a key on one line: as text if possible, otherwise with escapes such as `\xff`. */
 export function keyLabel(base64: string): string {
-  const bytes = fromBase64(base64);
+  const bytes = Uint8Array.fromBase64(base64);
   const text = decoded(bytes);
   if (text !== undefined) return nameLabel(text);
   return Array.from(bytes, (byte) =>
@@ -50,7 +40,7 @@ export function keyLabel(base64: string): string {
 
 /** Formats the first bytes of a value on one line. */
 export function previewOf(base64: string, valueBytes: number): string {
-  const bytes = fromBase64(base64);
+  const bytes = Uint8Array.fromBase64(base64);
   const text = decoded(bytes, valueBytes > bytes.length);
   return text === undefined ? Array.from(bytes.subarray(0, 24), hexOf).join(" ") : oneLine(text);
 }

@@ -1,10 +1,10 @@
-import { decoded, fromBase64, keyLabel, textToBase64 } from "./bytes.ts";
+import { decoded, keyLabel, textToBase64 } from "./bytes.ts";
 import { element } from "./element.ts";
 
 /** Names a key or prefix in a URL: as text, or as base64 under `NAME64` if it is binary. */
 export function keyParam(name: string, key: string | undefined): Readonly<Record<string, string>> {
   if (key === undefined) return {};
-  const text = decoded(fromBase64(key));
+  const text = decoded(Uint8Array.fromBase64(key));
   return text === undefined ? { [`${name}64`]: key } : { [name]: text };
 }
 

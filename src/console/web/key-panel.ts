@@ -7,7 +7,6 @@ import {
   asText,
   bestForm,
   decoded,
-  fromBase64,
   keyLabel,
   textToBase64,
   type ValueForm,
@@ -142,7 +141,7 @@ export class KeyPanel {
   }
 
   #valueOf(answer: KeyAnswer, entry: KeyEntry): Node[] {
-    const value = fromBase64(answer.value);
+    const value = Uint8Array.fromBase64(answer.value);
     const cut = entry.valueBytes - value.length;
     const texts = { text: asText(value, cut > 0), json: asJson(value), hex: asHex(value) };
     const best = bestForm(value, cut > 0);
@@ -181,8 +180,8 @@ export class KeyPanel {
       this.#page.say("The key was deleted.");
       this.#written();
     };
-    const text = decoded(fromBase64(answer.value));
-    const isWhole = fromBase64(answer.value).length === entry.valueBytes;
+    const text = decoded(Uint8Array.fromBase64(answer.value));
+    const isWhole = Uint8Array.fromBase64(answer.value).length === entry.valueBytes;
     const edit = button("Edit…", () =>
       this.#edit(subject, "", text ?? "", () => ({ key, modRevision, keepLease: true })),
     );

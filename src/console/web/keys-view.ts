@@ -1,7 +1,7 @@
 import type { ChangesEvent } from "../api-types.ts";
 import type { FolderAnswer } from "../space-api-types.ts";
 import { call } from "./api.ts";
-import { decoded, fromBase64, keyLabel, previewOf, textToBase64 } from "./bytes.ts";
+import { decoded, keyLabel, previewOf, textToBase64 } from "./bytes.ts";
 import { button, element, emptyState, table, update } from "./element.ts";
 import { readEvents } from "./event-source.ts";
 import { bytes, count, counted, duration } from "./format.ts";
@@ -107,7 +107,7 @@ class KeysView {
 
   #setPrefix(prefix: string): void {
     this.#prefix = prefix;
-    this.#search.value = decoded(fromBase64(prefix)) ?? keyLabel(prefix);
+    this.#search.value = decoded(Uint8Array.fromBase64(prefix)) ?? keyLabel(prefix);
   }
 
   #hrefOf(prefix: string, key?: string): string {

@@ -1,4 +1,5 @@
 import { EngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import { abortable } from "../../base/timing/sleep.ts";
 import type { KeyRecord } from "../../client/api/watch-types.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
@@ -36,7 +37,7 @@ export async function followParties(setup: PartiesSetup): Promise<"open" | "gone
       if (own === undefined) return resolve("gone");
       const alike: KeyRecord[] = [];
       for (const record of records.values()) {
-        const parties = text.decode(record.value);
+        const parties = textOf(record.value);
         if (parties === String(setup.parties)) alike.push(record);
         // The earliest waiter determines the number of parties.
         else if (record.createRevision < own.createRevision)
@@ -84,4 +85,3 @@ function partiesMismatch({ what, parties }: PartiesSetup, other: string): Engine
 }
 
 const noRecords: ReadonlyMap<string, KeyRecord> = new Map();
-const text = new TextDecoder();

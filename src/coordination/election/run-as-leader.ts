@@ -82,10 +82,7 @@ export async function runAsLeader<T>(
   const { signal: given, replace = false, onLost, ...rest } = options;
   const ended = new AbortController();
   let stopReason: unknown;
-  let onDone!: () => void;
-  const done = new Promise<void>((resolve) => {
-    onDone = resolve;
-  });
+  const { promise: done, resolve: onDone } = Promise.withResolvers<void>();
   const stop = (reason: unknown): Promise<void> => {
     stopReason ??= reason;
     forget();

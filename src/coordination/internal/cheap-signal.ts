@@ -3,8 +3,8 @@ import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
 
 /*
- * In Node.js 20, creating an `AbortController` costs more than a put. Recipes therefore use a
- * `Cancellation` until they need a real signal.
+ * A listener on an `AbortSignal` costs many times as much as one on a `Cancellation`, so recipes use
+ * the latter until they need a real signal.
  */
 
 /** Returns `signal` in the form that `client` needs. Ours accept any `CancelSignal`. */

@@ -1,6 +1,6 @@
 /**
  * An `AbortSignal` that is created on first use. Most work under a lock never looks at its signal,
- * and creating and aborting one costs more than a put.
+ * so the error that it aborts with need not be made either.
  */
 export class LazySignal {
   #controller: AbortController | undefined;

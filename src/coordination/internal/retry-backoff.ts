@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import type { Clock } from "../../base/ports/clock.ts";
 import { Backoff } from "../../base/timing/backoff.ts";
 
@@ -12,7 +13,6 @@ export function retryBackoff(clock: Clock): Backoff {
  * Returns a pseudorandom number in [0, 1). It differs between processes, whose clocks differ by
  * fractions of a millisecond, but is deterministic with a test clock.
  */
-export function spread(seed: number): number {
-  const scattered = Math.sin(seed * 12.9898) * 43_758.5453;
-  return scattered - Math.floor(scattered);
+export function spread(seed: number | string): number {
+  return crc32(String(seed)) / 2 ** 32;
 }

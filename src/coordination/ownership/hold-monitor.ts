@@ -1,6 +1,7 @@
 import { BusyMap } from "../../base/busy-map.ts";
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { textOf } from "../../base/text.ts";
 import type { Lease } from "../../client/api/kv/lease.ts";
 
 /** A lock, permit or leadership. */
@@ -89,7 +90,7 @@ export class HoldMonitor {
     const bounds = { timeoutMs: checkTimeoutMs, signal: lease.lost };
     try {
       const status = await lease.timeToLive({ keys: true, consistency: "linearizable", ...bounds });
-      if (status !== undefined) return new Set(status.keys.map((key) => text.decode(key)));
+      if (status !== undefined) return new Set(status.keys.map((key) => textOf(key)));
       onRevoked(new EngineError("LEASE_NOT_FOUND", `lease ${lease.id} was revoked or has expired`));
     } catch (error) {
       // The next check tries again. If the store stays unreachable, the lease ends the holds.
@@ -98,5 +99,3 @@ export class HoldMonitor {
     return undefined;
   }
 }
-
-const text = new TextDecoder();

@@ -1,5 +1,6 @@
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
+import { textOf } from "../../base/text.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 import type { WatchEvent } from "../../client/api/watch-types.ts";
@@ -121,7 +122,7 @@ async function awaitEnoughDeletions(waiting: Waiting, ahead: Ahead): Promise<"he
 }
 
 function keyOf(event: WatchEvent): string {
-  return text.decode(event.kind === "delete" ? event.key : event.record.key);
+  return textOf(event.kind === "delete" ? event.key : event.record.key);
 }
 
 /** A deleted key's previous record is available only until the history is compacted. */
@@ -133,5 +134,3 @@ function unknownEntry({ what }: QueueKeys): EngineError {
 function watchEnded({ what }: QueueKeys): EngineError {
   return new EngineError("CLOSED", `the client was closed while waiting for ${what}`);
 }
-
-const text = new TextDecoder();

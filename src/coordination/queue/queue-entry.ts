@@ -1,6 +1,7 @@
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import type { CancelSignal } from "../../base/ports/cancel-signal.ts";
 import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { textOf } from "../../base/text.ts";
 import { Cancellation } from "../../base/timing/cancellation.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import type { Bytes, CallOptions } from "../../client/api/client-types.ts";
@@ -272,7 +273,7 @@ export class QueueEntry {
     }
     const other = others.flatMap(({ entries }) => entries)[0];
     if (other === undefined) return undefined;
-    const limit = keys.limitOf(text.decode(other.key));
+    const limit = keys.limitOf(textOf(other.key));
     throw new EngineError(
       "INVALID_REQUEST",
       `${keys.what} is in use with a limit of ${limit}, but this caller asked for ` +
@@ -389,5 +390,3 @@ const removalFirstMs = 500;
 /** Maximum timeout of a delete attempt. */
 const removalMsMax = 5_000;
 const recordTimeoutMs = 2_000;
-
-const text = new TextDecoder();

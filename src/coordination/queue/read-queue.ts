@@ -1,4 +1,5 @@
 import { isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
 import type { QueueKeys } from "./queue-keys.ts";
 
@@ -41,7 +42,7 @@ export async function readPredecessor(query: PredecessorQuery): Promise<QueueVie
         signal,
       },
     );
-    const [own, ...ahead] = entries.map(({ key }) => text.decode(key));
+    const [own, ...ahead] = entries.map(({ key }) => textOf(key));
     return { revision, exists: own === place, ahead };
   } catch (error) {
     if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
@@ -62,7 +63,7 @@ export async function readQueue(
   for await (const page of client.pages({ prefix: keys.queue }, options)) {
     revision = page.revision;
     for (const { key, createRevision } of page.entries) {
-      found.push({ key: text.decode(key), createRevision });
+      found.push({ key: textOf(key), createRevision });
     }
   }
   const own = found.find(({ key }) => key === place);
@@ -72,5 +73,3 @@ export async function readQueue(
     .map(({ key }) => key);
   return { revision, exists: own !== undefined, ahead };
 }
-
-const text = new TextDecoder();

@@ -17,7 +17,7 @@ import {
   type ReadOptions,
 } from "../../client/api/client-types.ts";
 import type { PutOptions } from "../../client/api/engine-client.ts";
-import { afterPrefix, compareBytes, type KeySelection } from "../../client/api/key-selection.ts";
+import { afterPrefix, type KeySelection } from "../../client/api/key-selection.ts";
 import { toBytes, toText } from "../../client/api/to-bytes.ts";
 import { WATCH_CHECKS, type Watch } from "../../client/api/watch-types.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
@@ -425,10 +425,10 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     if (!bound) return { prefix: first };
     const span = { start: first, end: afterPrefix(new Uint8Array(first)) };
     if (order === "descending") {
-      if (compareBytes(bound, span.end) < 0) span.end = new Uint8Array(bound);
-    } else if (compareBytes(bound, first) >= 0) span.start = Uint8Array.of(...bound, 0);
+      if (Buffer.compare(bound, span.end) < 0) span.end = new Uint8Array(bound);
+    } else if (Buffer.compare(bound, first) >= 0) span.start = Uint8Array.of(...bound, 0);
     // An empty span is refused. No key of a record contains this byte, which is not UTF-8.
-    return compareBytes(span.start, span.end) < 0
+    return Buffer.compare(span.start, span.end) < 0
       ? span
       : { prefix: Uint8Array.of(...first, 0xff) };
   }

@@ -22,10 +22,7 @@ export async function inTurn<T>(
   const turns = turnsOf.get(owner) ?? new Map<string, Promise<void>>();
   turnsOf.set(owner, turns);
   const before = turns.get(key);
-  let endTurn = (): void => undefined;
-  const own = new Promise<void>((resolve) => {
-    endTurn = resolve;
-  });
+  const { promise: own, resolve: endTurn } = Promise.withResolvers<void>();
   // An update that stops waiting must not let the next one overtake those before it.
   const last = before === undefined ? own : before.then(() => own);
   turns.set(key, last);

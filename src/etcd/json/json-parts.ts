@@ -163,12 +163,8 @@ function keyValueJson(bytes: Uint8Array): string | undefined {
     const tag = reader.tag("KeyValue");
     const name = names[tag >>> 3];
     if (name === undefined) return undefined;
-    const value = (tag & 7) === 2 ? base64(reader.byteField(name)) : `${reader.uint64(name)}`;
+    const value = (tag & 7) === 2 ? reader.byteField(name).toBase64() : `${reader.uint64(name)}`;
     members += `${members === "" ? "" : ","}"${name}":"${value}"`;
   }
   return `{${members}}`;
-}
-
-function base64({ buffer, byteOffset, length }: Uint8Array): string {
-  return Buffer.from(buffer, byteOffset, length).toString("base64");
 }

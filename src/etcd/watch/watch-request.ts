@@ -1,5 +1,4 @@
 import type { WatchSpec } from "../../member/node/watch/local-watch.ts";
-import { compareBytes } from "../../store/kv/compare-bytes.ts";
 import type { KvStateMachine } from "../../store/kv/kv-state-machine.ts";
 import {
   WatchCreateRequest_FilterType as Filter,
@@ -45,7 +44,7 @@ export function specOf(
 
 /** Whether the range cannot contain any key. */
 export function isEmptyRange({ key, rangeEnd }: WatchSpec): boolean {
-  return rangeEnd !== undefined && rangeEnd.length > 0 && compareBytes(key, rangeEnd) >= 0;
+  return rangeEnd !== undefined && rangeEnd.length > 0 && Buffer.compare(key, rangeEnd) >= 0;
 }
 
 /** Revision 1 of an initialized store has no events, so a watch from 1 can safely start at 2. */

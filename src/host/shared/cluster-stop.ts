@@ -1,5 +1,6 @@
 import type { Clock } from "../../base/ports/clock.ts";
 import type { Logger } from "../../base/ports/logger.ts";
+import { textOf } from "../../base/text.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import type { KeyValue } from "../../client/api/client-types.ts";
 import type { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
@@ -97,8 +98,4 @@ export class ClusterStop {
     this.#setup.logger.info(`stopping without the other members: ${String(error)}`);
     return undefined;
   };
-}
-
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes).toString();
 }

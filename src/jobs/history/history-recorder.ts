@@ -1,5 +1,6 @@
 import { isEngineError } from "../../base/errors.ts";
 import type { Clock, Timer } from "../../base/ports/clock.ts";
+import { textOf } from "../../base/text.ts";
 import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
 import { type TxnCondition, type TxnStep, txnParts } from "../../client/api/kv/txn-steps.ts";
@@ -11,7 +12,6 @@ import { settlesWithin } from "../../coordination/internal/waiting.ts";
 import { dateMsOf, internalsOf } from "../../coordination/recipe-ports.ts";
 import { LIVE } from "../core/presence.ts";
 import { sessionOf } from "../core/queue-session.ts";
-import { textOf } from "../store/job-record.ts";
 import {
   HISTORY,
   type HistorySource,

@@ -13,11 +13,12 @@
  * time-entries). All workers add to the same keys, so their number does not matter. A key is small,
  * because the store's history keeps each of its versions.
  */
+import { textOf } from "../../base/text.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import type { KeySelection } from "../../client/api/key-selection.ts";
 import type { KeyRange } from "../../client/api/kv/range.ts";
 import { countsIn } from "../../coordination/internal/durations.ts";
-import { parse, textOf } from "../store/job-record.ts";
+import { parse } from "../store/job-record.ts";
 
 export const HISTORY = "history/";
 export const TOTALS = `${HISTORY}7`;

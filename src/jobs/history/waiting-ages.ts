@@ -4,9 +4,9 @@
  * the jobs of a range are no older than one end and no newer than the other.
  */
 
+import { textOf } from "../../base/text.ts";
 import type { KeySelection } from "../../client/api/key-selection.ts";
 import type { KeyRange, RangeOptions } from "../../client/api/kv/range.ts";
-import { textOf } from "../store/job-record.ts";
 import { type HistorySource, MINUTE_MS, type Place } from "./stored-history.ts";
 
 export type ReadRange = (keys: KeySelection, options?: RangeOptions) => Promise<KeyRange>;

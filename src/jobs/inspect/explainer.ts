@@ -1,4 +1,5 @@
 import { assertNever } from "../../base/invariant.ts";
+import { textOf } from "../../base/text.ts";
 import type { CallOptions } from "../../client/api/client-types.ts";
 import type { JobReason } from "../api/job-types.ts";
 import { numberAt } from "../core/sortable.ts";
@@ -11,7 +12,6 @@ import {
   type NextEntry,
   parse,
   type StoredWait,
-  textOf,
 } from "../store/job-record.ts";
 import { isHeldBack } from "../store/queue-change.ts";
 import { spanOf } from "../store/queue-keys.ts";

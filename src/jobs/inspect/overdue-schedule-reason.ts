@@ -1,6 +1,7 @@
+import { textOf } from "../../base/text.ts";
 import type { JobReason } from "../api/job-types.ts";
 import { numberAt, sortable } from "../core/sortable.ts";
-import { type Entry, parse, textOf } from "../store/job-record.ts";
+import { type Entry, parse } from "../store/job-record.ts";
 import { knowsDeadlines } from "../store/older-workers.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { type Capacity, capacityReason, timeText } from "./reasons.ts";

@@ -1,4 +1,4 @@
-import { textOf } from "../store/job-record.ts";
+import { textOf } from "../../base/text.ts";
 import { knowsDeadlines } from "../store/older-workers.ts";
 import { parseConfig, type QueueConfig } from "../store/queue-config.ts";
 import type { QueueStore } from "../store/queue-store.ts";

@@ -1,5 +1,6 @@
+import { textOf } from "../../base/text.ts";
 import type { QueueStatus } from "../api/inspection-types.ts";
-import { type ActiveEntry, parse, textOf } from "../store/job-record.ts";
+import { type ActiveEntry, parse } from "../store/job-record.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { readRunningSteps } from "./read-running-steps.ts";
 

@@ -1,8 +1,9 @@
+import { textOf } from "../../base/text.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import { processOf } from "../../coordination/ownership/process-label.ts";
 import type { QueueStatus } from "../api/inspection-types.ts";
 import { WORKERS, type WorkerCard } from "../core/presence.ts";
-import { parse, textOf } from "../store/job-record.ts";
+import { parse } from "../store/job-record.ts";
 
 const workersMax = 100;
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { EngineError, isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import { putDue } from "./due-keys.ts";
-import { textOf } from "./job-record.ts";
 import { knowsDeadlines } from "./older-workers.ts";
 import type { QueueChange } from "./queue-change.ts";
 import {

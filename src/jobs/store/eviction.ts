@@ -1,4 +1,5 @@
 import { type EngineError, isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import {
   type TxnCondition,
@@ -8,7 +9,7 @@ import {
 } from "../../client/api/kv/txn-steps.ts";
 import { usingReserve } from "../core/reserve.ts";
 import type { QueueReader } from "./draft.ts";
-import { type Entry, type JobRecord, parse, textOf } from "./job-record.ts";
+import { type Entry, type JobRecord, parse } from "./job-record.ts";
 import { QueueKeys, queuesRoot, spanOf } from "./queue-keys.ts";
 import { queueNames } from "./queue-names.ts";
 import { type IndexEntry, readIndex, wholeIndex } from "./read-index.ts";

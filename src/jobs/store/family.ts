@@ -12,9 +12,10 @@
  * if they have begun, but their journals and their keys under `child/` stay until the parent is gone.
  */
 
+import { textOf } from "../../base/text.ts";
 import type { JobError } from "../api/job-types.ts";
 import { sortable } from "../core/sortable.ts";
-import { type StoredJob, textOf } from "./job-record.ts";
+import type { StoredJob } from "./job-record.ts";
 import type { Departure, QueueChange } from "./queue-change.ts";
 import { type Family, isRetained, retainJournal } from "./retained-journals.ts";
 

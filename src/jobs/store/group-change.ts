@@ -1,9 +1,10 @@
+import { textOf } from "../../base/text.ts";
 import type { TxnCondition } from "../../client/api/kv/txn-steps.ts";
 import { newOrder } from "../core/sortable.ts";
 import { type Basis, Draft, type QueueReader } from "./draft.ts";
 import { putDue } from "./due-keys.ts";
 import { readRateUse } from "./group-rate.ts";
-import { type NextEntry, parse, textOf, type WaitingEntry } from "./job-record.ts";
+import { type NextEntry, parse, type WaitingEntry } from "./job-record.ts";
 
 interface Standby {
   readonly key: string;

@@ -1,6 +1,6 @@
+import { textOf } from "../../base/text.ts";
 import type { CallOptions } from "../../client/api/client-types.ts";
 import type { QueueReader } from "./draft.ts";
-import { textOf } from "./job-record.ts";
 import type { Rate } from "./queue-config.ts";
 
 export interface RateUse {

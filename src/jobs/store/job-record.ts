@@ -1,4 +1,5 @@
 import { EngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import type { BackoffPolicy } from "../../base/timing/backoff.ts";
 import { TIME_MAX } from "../api/argument-checks.ts";
 import type { JobError, JobState, JobWait } from "../api/job-types.ts";
@@ -232,9 +233,8 @@ export function isPrimeSuspect({ startedLast = 0, excused = 0 }: JobRecord): tru
   return startedLast >= 2 || excused >= 3 ? true : undefined;
 }
 
-/** Several times as fast as a spread that adds properties, in Node.js 20. */
 export function changed(record: JobRecord, fields: Partial<JobRecord>): JobRecord {
-  return Object.assign({}, record, fields);
+  return { ...record, ...fields };
 }
 
 /** Returns the id under which the keys of a job's children are kept, once it has any. */
@@ -245,12 +245,6 @@ export function familyIdOf(record: JobRecord): string | undefined {
 /** Whether the end of the job concerns other jobs. */
 export function isLinked({ dedupe, parent, brood: familyId }: JobRecord): boolean {
   return (dedupe ?? parent ?? familyId) !== undefined;
-}
-
-const decoder = new TextDecoder();
-
-export function textOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
 }
 
 /** Decodes a value that a queue has written. */

@@ -1,7 +1,8 @@
+import { textOf } from "../../base/text.ts";
 import type { CallOptions } from "../../client/api/client-types.ts";
 import type { JobState, ListOptions } from "../api/job-types.ts";
 import { countWithin } from "./bulk.ts";
-import { type Entry, parse, textOf } from "./job-record.ts";
+import { type Entry, parse } from "./job-record.ts";
 import { spanOf } from "./queue-keys.ts";
 import type { QueueStore } from "./queue-store.ts";
 import { readIndex } from "./read-index.ts";

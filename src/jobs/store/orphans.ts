@@ -1,6 +1,7 @@
 import { isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import { markOrphans, type OpenChild, type Orphans } from "./family.ts";
-import { parse, type StoredJob, textOf } from "./job-record.ts";
+import { parse, type StoredJob } from "./job-record.ts";
 import { hasOlderWorkers } from "./older-workers.ts";
 import type { QueueChange } from "./queue-change.ts";
 import { spanOf } from "./queue-keys.ts";

@@ -1,4 +1,5 @@
 import { assertNever, invariant } from "../../base/invariant.ts";
+import { textOf } from "../../base/text.ts";
 import type { KeyRecord } from "../../client/api/watch-types.ts";
 import type { Footprint } from "../../coordination/transact/shared-commits.ts";
 import type { JobError } from "../api/job-types.ts";
@@ -29,7 +30,6 @@ import {
   parseRecord,
   recordJson,
   type StoredJob,
-  textOf,
   type WaitingEntry,
 } from "./job-record.ts";
 import {

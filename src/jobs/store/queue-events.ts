@@ -1,7 +1,8 @@
 import { isEngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import type { Watch, WatchEvent } from "../../client/api/watch-types.ts";
 import type { JobEvent, JobEvents } from "../api/job-types.ts";
-import { parse, parseRecord, textOf } from "./job-record.ts";
+import { parse, parseRecord } from "./job-record.ts";
 import { spanOf } from "./queue-keys.ts";
 import type { QueueStore } from "./queue-store.ts";
 import { resultOf } from "./read-jobs.ts";

@@ -1,5 +1,5 @@
+import { textOf } from "../../base/text.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
-import { textOf } from "./job-record.ts";
 import { spanOf } from "./queue-keys.ts";
 
 /** Lists the first `limit` queues under `root` in key order, with one read for each. */

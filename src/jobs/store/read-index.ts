@@ -1,8 +1,8 @@
+import { textOf } from "../../base/text.ts";
 import type { CallOptions } from "../../client/api/client-types.ts";
 import type { KeyRange } from "../../client/api/kv/range.ts";
 import type { JobState } from "../api/job-types.ts";
 import type { QueueReader } from "./draft.ts";
-import { textOf } from "./job-record.ts";
 import { type QueueKeys, type Span, spanOf, twinOf } from "./queue-keys.ts";
 
 export interface IndexEntry {

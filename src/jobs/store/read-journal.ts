@@ -1,8 +1,9 @@
+import { textOf } from "../../base/text.ts";
 import type { KeyRecord } from "../../client/api/watch-types.ts";
 import { numberAt } from "../core/sortable.ts";
 import type { QueueReader } from "./draft.ts";
 import type { ChildResult, OpenChild } from "./family.ts";
-import { EXTENDED, parse, type StoredJob, textOf } from "./job-record.ts";
+import { EXTENDED, parse, type StoredJob } from "./job-record.ts";
 import {
   entryOf,
   GUARD_KEY,

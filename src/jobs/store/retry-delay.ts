@@ -13,6 +13,5 @@ export function retryDelayMs(
   if (typeof backoff?.fixedMs === "number") return backoff.fixedMs;
   const firstMs = backoff?.firstMs ?? defaultBackoff.firstMs;
   const maxMs = backoff?.maxMs ?? Math.max(firstMs, defaultBackoff.maxMs);
-  const seed = [...name].reduce((sum, one) => (sum * 31 + one.charCodeAt(0)) % 1e6, 0);
-  return backoffMs({ firstMs, maxMs }, Math.min(failures - 1, 64), spread(seed));
+  return backoffMs({ firstMs, maxMs }, Math.min(failures - 1, 64), spread(name));
 }

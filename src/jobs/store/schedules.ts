@@ -7,7 +7,9 @@
  *
  * Every change rewrites the last of them, so a worker that adds a job needs a condition only on that key.
  */
+
 import { EngineError } from "../../base/errors.ts";
+import { textOf } from "../../base/text.ts";
 import type { JobOptions } from "../api/job-types.ts";
 import type {
   JobSchedule,
@@ -17,7 +19,7 @@ import type {
 } from "../api/schedule-types.ts";
 import { countWithin } from "./bulk.ts";
 import { dueKey, putDue } from "./due-keys.ts";
-import { type JobRecord, NEVER, parse, textOf } from "./job-record.ts";
+import { type JobRecord, NEVER, parse } from "./job-record.ts";
 import { type AddRules, type PreparedJob, prepareJob } from "./prepare-job.ts";
 import type { QueueChange } from "./queue-change.ts";
 import { spanOf } from "./queue-keys.ts";

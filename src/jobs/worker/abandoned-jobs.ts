@@ -1,4 +1,5 @@
-import { type ActiveEntry, isSuspect, parse, parseRecord, textOf } from "../store/job-record.ts";
+import { textOf } from "../../base/text.ts";
+import { type ActiveEntry, isSuspect, parse, parseRecord } from "../store/job-record.ts";
 import { spanOf } from "../store/queue-keys.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 

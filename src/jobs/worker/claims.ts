@@ -1,4 +1,5 @@
 import { invariant } from "../../base/invariant.ts";
+import { textOf } from "../../base/text.ts";
 import { txnParts } from "../../client/api/kv/txn-steps.ts";
 import type { Membership } from "../core/presence.ts";
 import { checkRecord } from "../store/check-record.ts";
@@ -9,7 +10,6 @@ import {
   missingPart,
   parse,
   parseRecord,
-  textOf,
 } from "../store/job-record.ts";
 import type { Outcome } from "../store/outcome.ts";
 import type { QueueStore } from "../store/queue-store.ts";

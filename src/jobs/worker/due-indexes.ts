@@ -1,6 +1,7 @@
+import { textOf } from "../../base/text.ts";
 import { checkGroups } from "../store/configure.ts";
 import type { DueKind, DueValues } from "../store/due-keys.ts";
-import { parse, textOf } from "../store/job-record.ts";
+import { parse } from "../store/job-record.ts";
 import { spanOf } from "../store/queue-keys.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { readIndex } from "../store/read-index.ts";

@@ -1,7 +1,8 @@
+import { textOf } from "../../base/text.ts";
 import { queueFull, readRoom } from "../store/add-jobs.ts";
 import { countWithin } from "../store/bulk.ts";
 import { dueKey } from "../store/due-keys.ts";
-import { changed, type Entry, parse, textOf } from "../store/job-record.ts";
+import { changed, type Entry, parse } from "../store/job-record.ts";
 import type { QueueChange } from "../store/queue-change.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { scheduleTimes } from "../store/schedule-times.ts";

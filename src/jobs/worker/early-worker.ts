@@ -8,7 +8,7 @@ import type { Worker, WorkerStats } from "../api/worker-types.ts";
 export class EarlyWorker implements Worker {
   readonly closed: Promise<unknown>;
   readonly #leave: () => void;
-  #onClosed!: (error: unknown) => void;
+  readonly #closed = Promise.withResolvers<unknown>();
   #real: Worker | undefined;
 
   constructor(
@@ -16,18 +16,16 @@ export class EarlyWorker implements Worker {
     start: (client: EngineClient) => Worker,
     report: (error: unknown) => void,
   ) {
-    this.closed = new Promise((resolve) => {
-      this.#onClosed = resolve;
-    });
+    this.closed = this.#closed.promise;
     this.#leave = gate.enqueue(
       (client) => {
         this.#real = start(client);
-        this.#onClosed(this.#real.closed);
+        this.#closed.resolve(this.#real.closed);
       },
       (error) => {
         // The program has closed the engine as soon as it had started.
         if (!isEngineError(error, "CLOSED")) report(error);
-        this.#onClosed(error);
+        this.#closed.resolve(error);
       },
     );
   }
@@ -40,7 +38,7 @@ export class EarlyWorker implements Worker {
     if (this.#real !== undefined) return await this.#real.close(options);
     checkClose(options);
     this.#leave();
-    this.#onClosed(undefined);
+    this.#closed.resolve(undefined);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

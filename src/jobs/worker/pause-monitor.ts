@@ -1,7 +1,8 @@
 import type { Timer } from "../../base/ports/clock.ts";
+import { textOf } from "../../base/text.ts";
 import { atDate } from "../../coordination/internal/date-alarm.ts";
 import { numberAt, sortable } from "../core/sortable.ts";
-import { type EarlyPause, textOf } from "../store/job-record.ts";
+import type { EarlyPause } from "../store/job-record.ts";
 import { spanOf } from "../store/queue-keys.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { Chore } from "./chore.ts";

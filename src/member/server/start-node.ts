@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import type { EngineError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../base/ports/clock.ts";
@@ -137,7 +136,6 @@ async function startSecured<Result>(
     clock: setup.clock ?? nodeClock,
     cpuMs: processCpuMs,
     random: systemRandom,
-    crc32,
     raftOptions: { ...raft, appendBytesMax },
     options: { ...options, snapshotChunkBytes },
     limits: { ...settings.limits, ...files, ...ports },
@@ -215,7 +213,7 @@ async function openStorage<Result>(
   const wanted = beginsEmpty(storage) && (known === undefined || known.hasSnapshot);
   if ((join === undefined && rejoined === undefined) || !wanted) return storage;
   const endpoints = [...(known === undefined ? [] : [known.leader]), ...(join?.endpoints ?? [])];
-  const first = { storage, endpoints, crc32, logger, signal, ...outboundOptions(security) };
+  const first = { storage, endpoints, logger, signal, ...outboundOptions(security) };
   let pulled = false;
   try {
     pulled = await pullFirstSnapshot({ ...first, state: setup.stateMachine.paged, onProgress });

@@ -51,7 +51,7 @@ export function checkHistory(
   options: LinearizabilityOptions = {},
 ): HistoryVerdict {
   const limits = { ...LINEARIZABILITY_DEFAULTS, ...options };
-  const keys = groupByKey(operations);
+  const keys = Map.groupBy(operations, ({ key }) => key);
   const counts = countOperations(operations, keys.size);
   const disorder = checkRevisionOrder(operations);
   if (disorder !== undefined) {
@@ -99,16 +99,6 @@ function findShortage(
   const short = demands.filter(([, have, need]) => have < need);
   if (short.length === 0) return undefined;
   return short.map(([what, have, need]) => `${have} ${what}, at least ${need} needed`).join("; ");
-}
-
-function groupByKey(operations: readonly HistoryOperation[]): Map<string, HistoryOperation[]> {
-  const keys = new Map<string, HistoryOperation[]>();
-  for (const operation of operations) {
-    const own = keys.get(operation.key);
-    if (own === undefined) keys.set(operation.key, [operation]);
-    else own.push(operation);
-  }
-  return keys;
 }
 
 function countOperations(operations: readonly HistoryOperation[], keys: number): HistoryCounts {

@@ -39,7 +39,7 @@ export class ObservedPages implements PageStore {
   get rooted(): readonly number[] {
     const { files } = this.#watch;
     const root = this.newest && files.newestRoot;
-    return root === undefined ? [] : [...files.listedBy(root, this.crc32).keys()];
+    return root === undefined ? [] : [...files.listedBy(root).keys()];
   }
 
   get isConverting(): boolean {

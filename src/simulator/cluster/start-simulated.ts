@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import type { EngineError } from "../../base/errors.ts";
 import { kvStamps } from "../../member/node/kv-node/kv-stamps.ts";
 import { greeter } from "../../member/node/members/greeter.ts";
@@ -87,7 +86,6 @@ export async function startSimulated(
     connect: (parts) => network.wayOf(process, { ...parts, address, logger }),
     clock,
     random: random.split("raft"),
-    crc32,
     raftOptions: setup.raftOptions,
     options: setup.driverOptions,
     limits: setup.limitsAt?.(process.incarnation),

@@ -1,7 +1,5 @@
-import { crc32 } from "node:zlib";
 import type { OpenedStorage, OpenStorageOptions } from "../../raft/ports/storage-engine.ts";
 import { FileStorage } from "../../store/storage/file-storage.ts";
-import { nodeSha256 } from "../../store/storage/node/node-sha256.ts";
 import { batchOffsets, entryBefore } from "../../store/storage/testing/batch-offsets.ts";
 import type { DiskOperation } from "../../store/storage/testing/disk-operation.ts";
 import { type DiskContents, SimulatedDisk } from "../../store/storage/testing/simulated-disk.ts";
@@ -66,8 +64,6 @@ export class NodeDisk {
       directory: "/data",
       fileSystem: this.#disk.fileSystem,
       clock,
-      crc32,
-      sha256: nodeSha256,
       randomBytes: (count) => Uint8Array.from({ length: count }, () => this.#random.uint32()),
       segmentBytes: this.#segmentBytesAt(process.incarnation),
       snapshotSyncBytes: 256,

@@ -1,4 +1,3 @@
-import type { Crc32 } from "../../store/storage/crc32.ts";
 import { decodeRoot } from "../../store/storage/pages/root-file.ts";
 import type { SimulatedDisk } from "../../store/storage/testing/simulated-disk.ts";
 import type { Prng } from "../prng.ts";
@@ -44,10 +43,10 @@ export class PageFiles {
   }
 
   /** Returns the sizes of the page files that the root at `path` lists, by their numbers. */
-  listedBy(path: string, crc32: Crc32): ReadonlyMap<number, number> {
+  listedBy(path: string): ReadonlyMap<number, number> {
     const bytes = new Uint8Array(this.#disk.fileAt(path).size);
     this.readIntact(path, 0, bytes);
-    return decodeRoot(path, bytes, crc32).files;
+    return decodeRoot(path, bytes).files;
   }
 
   get hasFlips(): boolean {

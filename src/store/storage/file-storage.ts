@@ -124,7 +124,7 @@ export class FileStorage implements StorageEngine {
     onNotice: (notice: string) => void,
   ): Promise<FilePageStore | undefined> {
     const context = this.#pageContext;
-    const { fileSystem, crc32 } = context;
+    const { fileSystem } = context;
     if (format === DIRECTORY_FORMAT) {
       if (fileSystem.openBlocking !== undefined) {
         return await openPageStore({ context, raiseFormat: undefined }, onNotice);
@@ -134,7 +134,7 @@ export class FileStorage implements StorageEngine {
     }
     if (!this.#usesPages(options)) return undefined;
     const raised = { identity, format: DIRECTORY_FORMAT };
-    const raiseFormat = () => writeIdentity(fileSystem, this.#directory, raised, crc32);
+    const raiseFormat = () => writeIdentity(fileSystem, this.#directory, raised);
     return await openPageStore({ context, raiseFormat }, onNotice);
   }
 
@@ -169,7 +169,7 @@ export class FileStorage implements StorageEngine {
   }
 
   #readIdentity(): Promise<IdentityFile | undefined> {
-    return readIdentityFile(this.#context.fileSystem, this.#directory, this.#context.crc32);
+    return readIdentityFile(this.#context.fileSystem, this.#directory);
   }
 
   async #create(options: OpenStorageOptions, lock: DirectoryLock): Promise<IdentityFile> {
@@ -182,12 +182,12 @@ export class FileStorage implements StorageEngine {
     }
     await createLog(this.#context);
     const identity = await options.createIdentity();
-    const { fileSystem, crc32 } = this.#context;
+    const { fileSystem } = this.#context;
     const file = {
       identity,
       format: this.#usesPages(options) ? DIRECTORY_FORMAT : SNAPSHOT_FORMAT,
     };
-    await writeIdentity(fileSystem, this.#directory, file, crc32);
+    await writeIdentity(fileSystem, this.#directory, file);
     return file;
   }
 

@@ -9,10 +9,7 @@ export class SerialQueue {
    */
   take<T>(task: () => Promise<T>): Promise<T> {
     const before = this.#last;
-    let end = (): void => undefined;
-    const turn = new Promise<void>((resolve) => {
-      end = resolve;
-    });
+    const { promise: turn, resolve: end } = Promise.withResolvers<void>();
     this.#last = turn;
     const result = before === undefined ? task() : before.then(task);
     const leave = (): void => {

@@ -1,7 +1,6 @@
 import { EngineError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports/clock.ts";
 import { integer, problemOf, type SettingRules } from "../../base/settings/setting-rule.ts";
-import type { Crc32 } from "./crc32.ts";
 import { LOG_NAME, PAGES_NAME, SNAPSHOTS_NAME } from "./directory/data-directory.ts";
 import type { FileSystem } from "./file-system.ts";
 import { SECTOR_BYTES, SEGMENT_OVERHEAD_BYTES } from "./format/log-format.ts";
@@ -9,7 +8,6 @@ import type { LogContext } from "./log/log-context.ts";
 import { LogCounters } from "./log/log-counters.ts";
 import { SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN } from "./log/segment-sizes.ts";
 import type { PageContext } from "./pages/page-context.ts";
-import type { NewSha256 } from "./sha256.ts";
 import { type SnapshotContext, SYNC_BYTES } from "./snapshots/snapshot-context.ts";
 
 /** The dependencies of a `FileStorage`. `nodeFileStorage` supplies them for Node.js. */
@@ -18,8 +16,6 @@ export interface FileStorageOptions extends FileStorageTuning {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
-  readonly crc32: Crc32;
-  readonly sha256: NewSha256;
   /** Returns bytes that never repeat across restarts. Production needs cryptographic randomness. */
   readonly randomBytes: (count: number) => Uint8Array;
   /**
@@ -98,7 +94,7 @@ export interface StorageContexts {
 
 /** Throws `INVALID_REQUEST` if an option is out of range. */
 export function resolveOptions(options: FileStorageOptions): StorageContexts {
-  const { directory, fileSystem, clock, crc32, sha256, randomBytes } = options;
+  const { directory, fileSystem, clock, randomBytes } = options;
   const tuning = resolveTuning(options);
   const { segmentBytes, sealAfterMs, spareSegmentsMax, snapshotsKept } = tuning;
   const batchBytesMax = Math.min(tuning.batchBytesMax, segmentBytes - SEGMENT_OVERHEAD_BYTES);
@@ -109,7 +105,6 @@ export function resolveOptions(options: FileStorageOptions): StorageContexts {
     directory: `${directory}/${LOG_NAME}`,
     fileSystem,
     clock,
-    crc32,
     randomBytes,
     segmentBytesMin: Math.min(segmentBytesMin, segmentBytes),
     segmentBytes,
@@ -121,8 +116,8 @@ export function resolveOptions(options: FileStorageOptions): StorageContexts {
   });
   const snapshotDirectory = `${directory}/${SNAPSHOTS_NAME}`;
   const syncBytes = options.snapshotSyncBytes ?? SYNC_BYTES;
-  const snapshots = { directory: snapshotDirectory, fileSystem, sha256, snapshotsKept, syncBytes };
-  const pages = { directory: `${directory}/${PAGES_NAME}`, fileSystem, crc32, syncBytes };
+  const snapshots = { directory: snapshotDirectory, fileSystem, snapshotsKept, syncBytes };
+  const pages = { directory: `${directory}/${PAGES_NAME}`, fileSystem, syncBytes };
   return { log, snapshots: Object.freeze(snapshots), pages: Object.freeze(pages) };
 }
 

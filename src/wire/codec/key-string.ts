@@ -7,7 +7,8 @@ import { invariant } from "../../base/invariant.ts";
 
 /** Returns the string whose code units are the bytes of `key` in the range [`from`, `to`). */
 export function keyToString(key: Uint8Array, from = 0, to: number = key.length): string {
-  if (to - from > piecedMax) return longKeyToString(key, from, to);
+  if (to - from > piecedMax)
+    return Buffer.from(key.buffer, key.byteOffset + from, to - from).toString("latin1");
   // Fixed numbers of arguments, because V8 does not inline a call with an array of them.
   let text = "";
   let i = from;
@@ -43,20 +44,8 @@ export function keyToString(key: Uint8Array, from = 0, to: number = key.length):
   return text;
 }
 
-/** Longer strings are converted by native calls, which are faster until V8 has optimized the loop. */
-const piecedMax = 160;
-
-/** Converts in chunks to avoid a stack overflow. */
-function longKeyToString(key: Uint8Array, from: number, to: number): string {
-  let text = "";
-  for (let at = from; at < to; at += argumentsMax) {
-    const codes = key.subarray(at, Math.min(at + argumentsMax, to));
-    text += String.fromCharCode.apply(null, codes as unknown as number[]);
-  }
-  return text;
-}
-
-const argumentsMax = 1024;
+/** The native call costs as much as the loop does for this many bytes, and most keys are shorter. */
+const piecedMax = 48;
 
 /** The inverse of `keyToString`. Returns a new array that the caller owns. */
 export function stringToKey(text: string): Uint8Array {

@@ -1,5 +1,4 @@
 // @group processes
-import { crc32 } from "node:zlib";
 import { expect, it } from "vitest";
 import { EngineError } from "../../../src/base/errors.ts";
 import { LOG_ORIGIN, type LogIndex, nodeId } from "../../../src/base/ids.ts";
@@ -39,7 +38,7 @@ const instantClock: Clock = {
 function pull(storage: OpenedStorage, endpoint: string, warned: string[] = [], more = {}) {
   const say = () => undefined;
   const logger = { debug: say, info: say, warn: (line: string) => warned.push(line), error: say };
-  const node = { storage, crc32, logger, clock: instantClock, dial: dialer() };
+  const node = { storage, logger, clock: instantClock, dial: dialer() };
   return pullFirstSnapshot({ ...node, ...more, endpoints: [endpoint] });
 }
 

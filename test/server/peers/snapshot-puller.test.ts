@@ -1,12 +1,13 @@
 // @group processes
-import { crc32 } from "node:zlib";
-import { describe, expect, it } from "vitest";
+
+import { describe, expect, it, vi } from "vitest";
 import { isEngineError } from "../../../src/base/errors.ts";
 import { nodeId, type Term } from "../../../src/base/ids.ts";
 import type { Clock } from "../../../src/base/ports/clock.ts";
 import { silentLogger } from "../../../src/base/ports/logger.ts";
 import { FEATURE_LEVEL } from "../../../src/member/node/kv-node/feature-gate.ts";
 import { pullSnapshot } from "../../../src/member/server/peers/snapshot-puller.ts";
+import { SnapshotReceiver } from "../../../src/member/server/peers/snapshot-receiver.ts";
 import { STREAM_SNAPSHOT_DEFAULTS } from "../../../src/member/server/peers/stream-snapshot-call.ts";
 import {
   MemorySnapshot,
@@ -65,13 +66,12 @@ describe("pullSnapshot", () => {
     const leader = await Leader.listen(file);
     const store = new ReceivingStore();
     let damaged = 0;
-    await pull(leader, store, {
-      crc32: (data) => {
-        if (damaged < 3 && data.length < chunkBytes) damaged++;
-        else return crc32(data);
-        return 0;
-      },
+    const { take } = SnapshotReceiver.prototype;
+    using _link = vi.spyOn(SnapshotReceiver.prototype, "take").mockImplementation(function (frame) {
+      if (damaged < 3 && frame.chunk.data.length < chunkBytes) frame.chunk.data[damaged++] ^= 1;
+      return take.call(this, frame);
     });
+    await pull(leader, store);
     expect(damaged).toBe(3);
     expect(Buffer.compare(store.file!, file)).toBe(0);
     expect(leader.opened).toBe(1);
@@ -180,7 +180,6 @@ function pull(
     dial: dialer(),
     identity,
     snapshots,
-    crc32,
     logger: silentLogger,
     clock: instantClock,
     ...options,

@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import { silentLogger } from "../../../src/base/ports/logger.ts";
 import { EmbeddedClient } from "../../../src/member/node/clients/embedded-client.ts";
 import type { StampSource } from "../../../src/member/node/driver/cluster-time.ts";
@@ -51,7 +50,6 @@ export async function startOffline<Result>(
     },
     greet: async () => "unreachable",
     clock: nodeClock,
-    crc32,
     random: { next: () => 0.5 },
     raftOptions: RAFT_DEFAULTS,
     options: DRIVER_DEFAULTS,

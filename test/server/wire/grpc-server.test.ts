@@ -194,8 +194,8 @@ describe("GrpcServer.close", () => {
 
 /** Makes the node's next write wait for `release`. */
 function hold(node: MapNode): { readonly entered: Promise<void>; release(): void } {
-  const gate = deferred();
-  const entered = deferred();
+  const gate = Promise.withResolvers<void>();
+  const entered = Promise.withResolvers<void>();
   const write = node.write.bind(node);
   node.write = async (...args) => {
     entered.resolve();
@@ -203,12 +203,4 @@ function hold(node: MapNode): { readonly entered: Promise<void>; release(): void
     return await write(...args);
   };
   return { entered: entered.promise, release: gate.resolve };
-}
-
-function deferred(): { readonly promise: Promise<void>; resolve(): void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
 }

@@ -127,21 +127,15 @@ function groupsOf(modules) {
   const reached = modules.filter(({ reachedBy }) => reachedBy.size > 0);
   /** @type {Map<string, Linked[]>} */
   const groups = new Map();
-  for (const group of grouped(reached, ({ reachedBy }) => [...reachedBy].join())) {
+  for (const group of [
+    ...Map.groupBy(reached, ({ reachedBy }) => [...reachedBy].join()).values(),
+  ]) {
     /** @param {Linked[]} part */
     const sizeOf = (part) => part.reduce((sum, { code }) => sum + code.length, 0);
-    const [largest] = grouped(group, ({ owner }) => owner).sort((a, b) => sizeOf(b) - sizeOf(a));
+    const [largest] = [...Map.groupBy(group, ({ owner }) => owner).values()].sort(
+      (a, b) => sizeOf(b) - sizeOf(a),
+    );
     groups.set(`${largest?.[0]?.owner ?? "libraries"}-${groups.size + 1}.cjs`, group);
   }
   return groups;
-}
-
-/** @param {readonly Linked[]} modules @param {(module: Linked) => unknown} keyOf */
-function grouped(modules, keyOf) {
-  /** @type {Map<unknown, Linked[]>} */
-  const groups = new Map();
-  for (const module of modules) {
-    groups.set(keyOf(module), [...(groups.get(keyOf(module)) ?? []), module]);
-  }
-  return [...groups.values()];
 }

@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/ports/clock.ts";
+import { textOf } from "../../../base/text.ts";
 import type { CallOptions } from "../../../client/api/client-types.ts";
 import type { EngineClient } from "../../../client/api/engine-client.ts";
 import type { KeySelection } from "../../../client/api/key-selection.ts";
@@ -7,7 +8,6 @@ import type { KeyRange, RangeOptions } from "../../../client/api/kv/range.ts";
 import { programDateMsOf } from "../../../coordination/internal/test-date.ts";
 import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
 import type { QueueKeys } from "../queue-keys.ts";
-import { textOf } from "../store/cache.ts";
 
 /** A job can take 2 MiB, and its index key does not say how much, so only a few are read at once. */
 export const JOBS_PER_READ = 8;

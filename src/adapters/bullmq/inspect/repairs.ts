@@ -1,5 +1,6 @@
 import type { JobsOptions } from "bullmq";
 import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { textOf } from "../../../base/text.ts";
 import type { RetryAllOptions, RunAllNowOptions } from "../../../jobs/api/failure-types.ts";
 import { isMarkedBackoff } from "../../../jobs/core/delay-mark.ts";
 import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
@@ -13,7 +14,7 @@ import { listedName, type QueueKeys } from "../queue-keys.ts";
 import { setPaused } from "../queue-meta.ts";
 import { removeFamily } from "../remove-family.ts";
 import { type Batcher, batcherOf } from "../store/batcher.ts";
-import { endOf, entriesOf, textOf } from "../store/cache.ts";
+import { endOf, entriesOf } from "../store/cache.ts";
 import { currentFailures, isBackingOff } from "./describe-job.ts";
 import type { QueueReader } from "./queue-reader.ts";
 

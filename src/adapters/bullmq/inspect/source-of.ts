@@ -1,8 +1,9 @@
 import { EngineError } from "../../../base/errors.ts";
+import { textOf } from "../../../base/text.ts";
 import type { InspectedState } from "../../../jobs/inspect/queue-inspector.ts";
 import type { JobSource, ScannedJob } from "../../../jobs/inspect/scan/job-source.ts";
 import type { JobRecord } from "../jobs/job-record.ts";
-import { endOf, entriesOf, textOf } from "../store/cache.ts";
+import { endOf, entriesOf } from "../store/cache.ts";
 import { currentFailures, inspectedState, isBackingOff } from "./describe-job.ts";
 import { JOBS_PER_READ, PAGE_BYTES_MAX, type QueueReader } from "./queue-reader.ts";
 

@@ -1,3 +1,4 @@
+import { textOf } from "../../../base/text.ts";
 import type { KeySelection } from "../../../client/api/key-selection.ts";
 import type { KeyRange, RangeShape } from "../../../client/api/kv/range.ts";
 
@@ -30,11 +31,6 @@ export interface Fact {
 }
 
 const generationMax = { entries: 8_192, chars: 8 * 1024 * 1024 };
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-
-export function textOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
-}
 
 export function entriesOf({ entries }: Pick<KeyRange, "entries">): Entry[] {
   return entries.map(({ key, value }) => ({ key: textOf(key), text: textOf(value) }));

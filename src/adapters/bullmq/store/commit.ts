@@ -1,4 +1,5 @@
 import { type EngineError, isEngineError } from "../../../base/errors.ts";
+import { textOf } from "../../../base/text.ts";
 import type { EngineClient } from "../../../client/api/engine-client.ts";
 import type { KeyRange } from "../../../client/api/kv/range.ts";
 import type { TxnResult } from "../../../client/api/kv/txn.ts";
@@ -13,7 +14,7 @@ import type { Turn } from "../../../coordination/transact/turn.ts";
 import { sessionOf } from "../../../jobs/core/queue-session.ts";
 import { removeSpan } from "../../remove-all.ts";
 import { warnAbout } from "../warn-about.ts";
-import { nameOf, rangeOf, textOf } from "./cache.ts";
+import { nameOf, rangeOf } from "./cache.ts";
 import type { Draft, Write } from "./draft.ts";
 
 /**

@@ -1,10 +1,11 @@
 import type { Clock } from "../../../base/ports/clock.ts";
+import { textOf } from "../../../base/text.ts";
 import type { EngineClient } from "../../../client/api/engine-client.ts";
 import type { KeySelection } from "../../../client/api/key-selection.ts";
 import type { KeyRange, RangeOptions } from "../../../client/api/kv/range.ts";
 import type { TxnStep } from "../../../client/api/kv/txn-steps.ts";
 import { numberOf } from "../numbers.ts";
-import { type Cache, type Entry, entriesOf, textOf } from "./cache.ts";
+import { type Cache, type Entry, entriesOf } from "./cache.ts";
 
 // Reads that bypass the cache. Each first waits for the writes that its client has submitted.
 

@@ -1,4 +1,5 @@
 import { isEngineError } from "../../../base/errors.ts";
+import { textOf } from "../../../base/text.ts";
 import { type Exchange, type Exchanged, exchange } from "../../../client/api/kv/exchange.ts";
 import { runningOn } from "../../../coordination/recipe-ports.ts";
 import { ExchangeSupport } from "../../../jobs/core/exchanges.ts";
@@ -11,7 +12,7 @@ import { readySince } from "../jobs/ready-position.ts";
 import type { QueueKeys } from "../queue-keys.ts";
 import { hasLimits, type Meta } from "../queue-meta.ts";
 import type { Batcher } from "../store/batcher.ts";
-import { nameOf, parsedOf, textOf } from "../store/cache.ts";
+import { nameOf, parsedOf } from "../store/cache.ts";
 import { learnWrites } from "../store/commit.ts";
 import { Draft } from "../store/draft.ts";
 import { type Claim, LATER } from "./claim.ts";

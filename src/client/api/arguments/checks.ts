@@ -57,19 +57,10 @@ const hasAborted = checkOf("an AbortSignal", (value) => {
  */
 export const isSignal: ArgumentCheck = (value, call, name) => {
   hasAborted(value, call, name);
-  if (value instanceof EventTarget && listenersMaxOf(value) === defaultMaxListeners) {
+  if (value instanceof EventTarget && getMaxListeners(value) === defaultMaxListeners) {
     setMaxListeners(Number.POSITIVE_INFINITY, value);
   }
 };
-
-function listenersMaxOf(target: EventTarget): number {
-  try {
-    return getMaxListeners(target);
-  } catch {
-    // Node.js 20 throws if the target has no listener limit.
-    return 0;
-  }
-}
 
 /** Accepts anything. Use it for arguments that are validated elsewhere. @internal */
 export const isAnything: ArgumentCheck = () => undefined;

@@ -9,7 +9,6 @@ import type {
   TxnResult,
 } from "../../../wire/codec/kv-command.ts";
 import type { CallOptions } from "../client-types.ts";
-import { compareBytes } from "../key-selection.ts";
 import type { KvPort } from "./kv-port.ts";
 
 /*
@@ -118,8 +117,8 @@ function overlap(a: KeySpan, b: KeySpan): boolean {
 
 /** An empty `rangeEnd` means that the span has no end. */
 function isBeforeEnd(key: Uint8Array, span: KeySpan): boolean {
-  if (span.rangeEnd === undefined) return compareBytes(key, span.key) <= 0;
-  return span.rangeEnd.length === 0 || compareBytes(key, span.rangeEnd) < 0;
+  if (span.rangeEnd === undefined) return Buffer.compare(key, span.key) <= 0;
+  return span.rangeEnd.length === 0 || Buffer.compare(key, span.rangeEnd) < 0;
 }
 
 async function readAt(

@@ -1,6 +1,6 @@
 import { EngineError } from "../../../base/errors.ts";
 import { client, create, fromBinary, toBinary } from "../../../wire/proto/index.ts";
-import { afterPrefix, compareBytes } from "../../api/key-selection.ts";
+import { afterPrefix } from "../../api/key-selection.ts";
 import type { KeyRecord, WatchEvent } from "../../api/watch-types.ts";
 import type { WatchInput } from "../../protocol/watch-messages.ts";
 import { safeNumber } from "../../protocol/wire-messages.ts";
@@ -25,7 +25,7 @@ export function encodeWatchRequest(creation: Creation): Uint8Array | undefined {
   if (rangeEnd !== undefined) {
     const isAll = rangeEnd.length === 0 && key.length === 1 && key[0] === 0;
     if (isAll) key = new Uint8Array(0);
-    else if (compareBytes(afterPrefix(key), rangeEnd) !== 0) return undefined;
+    else if (Buffer.compare(afterPrefix(key), rangeEnd) !== 0) return undefined;
   }
   const schema = client.WatchRequestSchema;
   return toBinary(

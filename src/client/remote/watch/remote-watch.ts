@@ -54,9 +54,7 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
   /** The time since which no node has served the watch, and the last error. */
   #unserved: { readonly sinceMs: number; readonly error: EngineError | undefined } | undefined;
   #isAwaited = false;
-  #onReady: ((revision: number) => void) | undefined;
-  #onNotReady: ((error: unknown) => void) | undefined;
-  readonly #ready: Promise<number>;
+  readonly #ready = Promise.withResolvers<number>();
 
   constructor(span: KeySpan, options: WatchOptions, host: WatchHost, owner?: StreamOwner) {
     super("watch", options.signal, owner);
@@ -66,12 +64,8 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
     const { fromRevision } = options;
     this.#received = fromRevision === undefined ? undefined : fromRevision - 1;
     this.#revision = this.#received ?? 0;
-    this.#ready = new Promise((resolve, reject) => {
-      this.#onReady = resolve;
-      this.#onNotReady = reject;
-    });
     // Avoid an unhandled rejection. Callers that never call `ready` get the error from `next`.
-    this.#ready.catch(() => undefined);
+    this.#ready.promise.catch(() => undefined);
     this.open();
   }
 
@@ -119,7 +113,7 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
 
   ready(): Promise<number> {
     this.#isAwaited = true;
-    return traced(this.#ready, this.#options);
+    return traced(this.#ready.promise, this.#options);
   }
 
   /** Builds the request that creates or resumes this watch on a stream. */
@@ -168,7 +162,7 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
 
   protected release(error: unknown): void {
     if (error === undefined) this.#waiting.length = 0;
-    if (!this.#hasBegun) this.#onNotReady?.(neverBegan(this.explained(error)));
+    if (!this.#hasBegun) this.#ready.reject(neverBegan(this.explained(error)));
     this.#host.release(this);
   }
 
@@ -184,7 +178,7 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
     this.#unserved = undefined;
     this.#received ??= revision;
     this.#revision = Math.max(this.#revision, this.#waiting.length > 0 ? 0 : this.#received);
-    this.#onReady?.(this.#received);
+    this.#ready.resolve(this.#received);
   }
 
   #add({ events, revision, bytes }: Extract<WatchOutput, { readonly kind: "events" }>): void {

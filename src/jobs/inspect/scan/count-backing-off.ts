@@ -1,6 +1,6 @@
+import { textOf } from "../../../base/text.ts";
 import type { QueueStatus } from "../../api/inspection-types.ts";
 import { isMarkedBackoff } from "../../core/delay-mark.ts";
-import { textOf } from "../../store/job-record.ts";
 import type { Span } from "../../store/queue-keys.ts";
 import type { JobSource } from "./job-source.ts";
 

@@ -1,7 +1,7 @@
 import { EngineError } from "../../../base/errors.ts";
+import { textOf } from "../../../base/text.ts";
 import type { SearchOptions, SearchPage } from "../../api/search-types.ts";
 import { countWithin } from "../../store/bulk.ts";
-import { textOf } from "../../store/job-record.ts";
 import { spanOf } from "../../store/queue-keys.ts";
 import { PAGE_BYTES_MAX } from "../../store/read-jobs.ts";
 import type { InspectedState } from "../queue-inspector.ts";

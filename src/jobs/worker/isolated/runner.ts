@@ -158,7 +158,7 @@ export class Runner {
     }
   }
 
-  /** On Node.js 20, tsx registers itself only on the main thread. */
+  /** Some loaders register themselves only on the main thread. */
   #loaderAdvice(cause: unknown): string {
     const lacksLoader = Object(cause).code === "ERR_UNKNOWN_FILE_EXTENSION";
     if (!lacksLoader || this.#setup.isolation !== "thread") return "";

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../../../base/ports/clock.ts";
+import { textOf } from "../../../base/text.ts";
 import type { KeyRecord } from "../../../client/api/watch-types.ts";
 import type { Membership } from "../../core/presence.ts";
-import { textOf } from "../../store/job-record.ts";
 import type { SpanReader } from "../../store/read-journal.ts";
 import type { Claim } from "../claims.ts";
 

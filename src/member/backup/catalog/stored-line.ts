@@ -23,7 +23,7 @@ export async function readCatalog(target: Pick<BackupTarget, "list">): Promise<C
 
 export function catalogOf(entries: readonly TargetEntry[]): Catalog {
   const objects = entries.flatMap(({ name, bytes }) => parseName(name, bytes) ?? []);
-  const lines = [...grouped(objects, ({ line }) => line)];
+  const lines = [...Map.groupBy(objects, ({ line }) => line)];
   return new Map(lines.map(([id, own]) => [id, new StoredLine(id, own)]));
 }
 
@@ -65,7 +65,7 @@ export class StoredLine {
     this.written = lastWrite(this.objects);
     const starts = this.objects.filter((one) => one.kind === "start");
     this.#starts = new Map(starts.map((start) => [stemOf(start), start]));
-    this.#piecesFrom = grouped(this.pieces, (piece) => linkOf(piece, piece.from));
+    this.#piecesFrom = Map.groupBy(this.pieces, (piece) => linkOf(piece, piece.from));
   }
 
   get hasWrites(): boolean {
@@ -181,13 +181,4 @@ function pathTo(
 /** A plain piece never continues an encrypted series, because anyone could have written it. */
 function linkOf({ series, isEncrypted }: Stored<"start" | "piece">, position: LogPosition): string {
   return `${series} ${isEncrypted} ${positionText(position)}`;
-}
-
-function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.get(key)?.push(item)) groups.set(key, [item]);
-  }
-  return groups;
 }

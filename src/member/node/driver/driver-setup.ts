@@ -64,8 +64,6 @@ export interface DriverSetup<Result> {
   /** Process CPU time in milliseconds, to distinguish a busy event loop from a starved process. */
   readonly cpuMs?: (() => number) | undefined;
   readonly random: Random;
-  /** Computes an unsigned, zlib-compatible CRC-32. */
-  readonly crc32: (data: Uint8Array) => number;
   readonly raftOptions: RaftOptions;
   readonly options: ResolvedDriverOptions;
   /**

@@ -36,7 +36,7 @@ export class Lifecycle {
   readonly closed: Promise<Error | undefined>;
   readonly #setup: LifecycleSetup;
   readonly #ticker: Ticker;
-  #resolveClosed!: (error: Error | undefined) => void;
+  readonly #closed = Promise.withResolvers<Error | undefined>();
   #state: NodeState = "starting";
   #failure: Error | undefined;
   #closingSinceMs = 0;
@@ -45,9 +45,7 @@ export class Lifecycle {
   constructor(setup: LifecycleSetup) {
     this.#setup = setup;
     this.#ticker = new Ticker(setup);
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#closed.promise;
   }
 
   get state(): NodeState {
@@ -113,7 +111,7 @@ export class Lifecycle {
     await this.#attempt("the snapshots", quiesce);
     await this.#attempt("the storage", () => storage.close());
     this.#state = this.#failure === undefined ? "closed" : "failed";
-    this.#resolveClosed(this.#failure);
+    this.#closed.resolve(this.#failure);
   }
 
   async #attempt(what: string, close: () => Promise<void>): Promise<void> {

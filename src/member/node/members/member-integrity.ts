@@ -21,10 +21,7 @@ import { RejoinRequired } from "./rejoin-required.ts";
 import type { SystemStateMachine } from "./system-state-machine.ts";
 
 export interface MemberIntegritySetup<Result>
-  extends Pick<
-      DriverSetup<Result>,
-      "storage" | "options" | "clock" | "random" | "crc32" | "logger"
-    >,
+  extends Pick<DriverSetup<Result>, "storage" | "options" | "clock" | "random" | "logger">,
     Pick<MemberGreeterSetup, "greet" | "secret" | "introduction"> {
   readonly stateMachine: SystemStateMachine<Result>;
   readonly starts: IncarnationTracker;

@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import {
   type BatchId,
@@ -57,7 +56,6 @@ async function start(
       return { ...network.transport(id), admission };
     },
     clock,
-    crc32,
     random: { next: () => id / 3 },
     raftOptions: resolveRaftOptions({}),
     options: DRIVER_DEFAULTS,

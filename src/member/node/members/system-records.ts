@@ -7,13 +7,7 @@ import { newerVersion, refuseUnknownField } from "../../../wire/codec/unknown-fi
 import { bytesToUtf8 } from "../../../wire/codec/utf8.ts";
 import { Writer } from "../../../wire/codec/writer.ts";
 import { create, systemSnapshot, toBinary } from "../../../wire/proto/index.ts";
-import {
-  type Alarm,
-  fromHex,
-  type Place,
-  placeOf,
-  toHex,
-} from "../driver/membership/system-command.ts";
+import { type Alarm, type Place, placeOf } from "../driver/membership/system-command.ts";
 import type { InstanceRegistry } from "./instance-registry.ts";
 import type { Reservation } from "./member-reservations.ts";
 
@@ -196,7 +190,7 @@ function recordValue(instanceId: string, index: number): Uint8Array {
   const writer = new Writer();
   writer.byte(instanceTag);
   writer.varint(instanceBytes);
-  writer.raw(fromHex(instanceId));
+  writer.raw(Uint8Array.fromHex(instanceId));
   writer.uint64Field(indexTag, index, "RemovalRecord.index");
   return writer.finish().slice();
 }
@@ -219,7 +213,7 @@ function readValue(
     if (instance.length !== instanceBytes) {
       corrupt(`has an instance ID of ${instance.length} bytes instead of ${instanceBytes}`);
     }
-    return { instanceId: toHex(instance), index: index as LogIndex };
+    return { instanceId: instance.toHex(), index: index as LogIndex };
   });
 }
 

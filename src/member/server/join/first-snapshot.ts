@@ -6,7 +6,6 @@ import type {
   OpenedStorage,
   RecoveryProgress,
 } from "../../../raft/ports/storage-engine.ts";
-import type { Crc32 } from "../../../store/storage/crc32.ts";
 import {
   checkSpaceToReceive,
   type TransferDisk,
@@ -23,7 +22,6 @@ export interface FirstSnapshotOptions {
   readonly endpoints: readonly string[];
   readonly state?: TransferDisk["state"];
   readonly onProgress?: ((progress: RecoveryProgress) => void) | undefined;
-  readonly crc32: Crc32;
   readonly logger: Logger;
   readonly dial: Dial;
   /** The cluster secret, if any. This node and the leader must both prove that they know it. */

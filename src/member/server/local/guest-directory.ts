@@ -1,5 +1,4 @@
 import type { NodeIdentity } from "../../../raft/ports/storage-engine.ts";
-import { tableCrc32 } from "../../../store/storage/crc32.ts";
 import { LOCK_NAME } from "../../../store/storage/directory/data-directory.ts";
 import { readIdentity } from "../../../store/storage/directory/identity-file.ts";
 import type { LocalSystem } from "../../../store/storage/node/local-system.ts";
@@ -58,7 +57,7 @@ export async function openGuestDirectory(path: string): Promise<GuestDirectory |
     pinStore: () => {
       store ??= new PinnedStore(directory);
     },
-    identity: () => readIdentity(nodeFileSystem, path, tableCrc32),
+    identity: () => readIdentity(nodeFileSystem, path),
     assertUnchanged,
     close: () => {
       store?.close();

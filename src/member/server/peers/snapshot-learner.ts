@@ -8,9 +8,7 @@ import type { SnapshotSender } from "./snapshot-sender.ts";
 export class SnapshotLearner implements ServedStream {
   readonly #call: ServedCall;
   readonly #silenceMs: number;
-  readonly #over: Promise<void>;
-  #resolve!: () => void;
-  #reject!: (reason: unknown) => void;
+  readonly #over = Promise.withResolvers<void>();
   #sending: SnapshotSender | undefined;
   #silence: RealTimer | undefined;
   #isGone = false;
@@ -20,11 +18,7 @@ export class SnapshotLearner implements ServedStream {
   constructor(call: ServedCall, silenceMs: number) {
     this.#call = call;
     this.#silenceMs = silenceMs;
-    this.#over = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    this.#over.catch(() => undefined); // may reject before it is awaited
+    this.#over.promise.catch(() => undefined); // may reject before it is awaited
     // Do not read acks until sending starts.
     call.setPaused(true);
   }
@@ -33,9 +27,9 @@ export class SnapshotLearner implements ServedStream {
   drive(sending: SnapshotSender): Promise<void> {
     this.#sending = sending;
     const tooLong = new Error(`the learner has been silent for ${this.#silenceMs} ms`);
-    this.#silence = realTime.setTimeout(() => this.#reject(tooLong), this.#silenceMs).unref();
+    this.#silence = realTime.setTimeout(() => this.#over.reject(tooLong), this.#silenceMs).unref();
     if (!this.#isGone) this.#call.setPaused(false);
-    return this.#over;
+    return this.#over.promise;
   }
 
   /** Resolves once the chunk is flushed. Blocks while the learner is not reading. */
@@ -56,19 +50,19 @@ export class SnapshotLearner implements ServedStream {
   received(bytes: Uint8Array): void {
     this.#silence?.refresh();
     try {
-      if (this.#sending?.acknowledged(decodeAck(bytes)) === "over") this.#resolve();
+      if (this.#sending?.acknowledged(decodeAck(bytes)) === "over") this.#over.resolve();
     } catch (error) {
-      this.#reject(error);
+      this.#over.reject(error);
     }
   }
 
   inputEnded(): void {
-    this.#resolve();
+    this.#over.resolve();
   }
 
   closed(): void {
     this.#isGone = true;
-    this.#reject(gone());
+    this.#over.reject(gone());
     this.#rejectSend(gone());
   }
 }

@@ -1,7 +1,6 @@
 import { realTime } from "../../../base/timing/real-time.ts";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
-import type { Crc32 } from "../../../store/storage/crc32.ts";
 import { create, storage, toBinary } from "../../../wire/proto/index.ts";
 import type {
   CallChannel,
@@ -37,7 +36,6 @@ export interface PullAttempt {
   /** The cluster secret, if any. This node and the leader must both prove that they know it. */
   readonly secret?: PeerProof | undefined;
   readonly snapshots: SnapshotStore;
-  readonly crc32: Crc32;
   readonly signal?: AbortSignal | undefined;
   readonly onProgress: (progress: PullProgress) => void;
 }
@@ -110,7 +108,7 @@ async function receive(
       if (receipt === undefined) {
         const { label } = metadataOf(frame);
         if (isSame(attempt.snapshots.newest, label)) return label;
-        receipt = await SnapshotReceiver.begin(attempt.snapshots, metadataOf(frame), attempt.crc32);
+        receipt = await SnapshotReceiver.begin(attempt.snapshots, metadataOf(frame));
         if (receipt.wanted > 0 && !receipt.isComplete) send(call, requestAck(receipt.wanted));
       }
       const ack = receipt.isComplete ? undefined : await receipt.take(frame);

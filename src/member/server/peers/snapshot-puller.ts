@@ -6,7 +6,6 @@ import { sleep } from "../../../base/timing/sleep.ts";
 import { LEADER_TRAILER, parseLeaderTrailer } from "../../../client/protocol/wire-errors.ts";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
-import type { Crc32 } from "../../../store/storage/crc32.ts";
 import { nodeClock } from "../../../store/storage/node/node-clock.ts";
 import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
 import type { ReceivedHeaders } from "../../../wire/rpc/call-types.ts";
@@ -25,7 +24,6 @@ export interface PullSnapshotOptions {
   /** The cluster secret, if any. This node and the leader must both prove that they know it. */
   readonly secret?: PeerProof | undefined;
   readonly snapshots: SnapshotStore;
-  readonly crc32: Crc32;
   readonly logger: Logger;
   readonly signal?: AbortSignal | undefined;
   /** @defaultValue the system clock */

@@ -1,6 +1,6 @@
+import { crc32 } from "node:zlib";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotStore, SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
-import type { Crc32 } from "../../../store/storage/crc32.ts";
 import { type MessageInitShape, storage } from "../../../wire/proto/index.ts";
 import { type ChunkFrame, type ChunkMetadata, chunkCount, chunkSize } from "./snapshot-codec.ts";
 import { FINAL_ACK } from "./snapshot-sender.ts";
@@ -23,26 +23,20 @@ export class SnapshotReceiver {
   readonly label: SnapshotLabel;
   readonly #metadata: ChunkMetadata;
   readonly #writer: SnapshotWriter;
-  readonly #crc32: Crc32;
   #wanted: number;
   /** How many bytes of the next expected chunk the store already has. */
   #skip: number;
   #mismatches = 0;
 
   /** Starts receiving, resuming from any partial copy of this snapshot in the store. */
-  static async begin(
-    store: SnapshotStore,
-    metadata: ChunkMetadata,
-    crc32: Crc32,
-  ): Promise<SnapshotReceiver> {
-    return new SnapshotReceiver(await store.receive(metadata.label), metadata, crc32);
+  static async begin(store: SnapshotStore, metadata: ChunkMetadata): Promise<SnapshotReceiver> {
+    return new SnapshotReceiver(await store.receive(metadata.label), metadata);
   }
 
-  private constructor(writer: SnapshotWriter, metadata: ChunkMetadata, crc32: Crc32) {
+  private constructor(writer: SnapshotWriter, metadata: ChunkMetadata) {
     this.label = metadata.label;
     this.#metadata = metadata;
     this.#writer = writer;
-    this.#crc32 = crc32;
     this.#wanted = Math.floor(writer.bytes / metadata.chunkBytes);
     this.#skip = writer.bytes - this.#wanted * metadata.chunkBytes;
   }
@@ -67,7 +61,7 @@ export class SnapshotReceiver {
    * @throws RangeError if the chunk has the wrong size, or after too many checksum mismatches
    */
   async take({ chunk, totalChunks }: ChunkFrame): Promise<Ack | undefined> {
-    const { sequence, crc32, data } = chunk;
+    const { sequence, crc32: checksum, data } = chunk;
     if (sequence !== this.#wanted) return undefined;
     const { label, chunkBytes } = this.#metadata;
     const size = chunkSize(this.#metadata, sequence);
@@ -76,7 +70,7 @@ export class SnapshotReceiver {
         `chunk ${sequence} of ${totalChunks} has ${data.length} bytes, expected ${size}`,
       );
     }
-    if (this.#crc32(data) !== crc32) {
+    if (crc32(data) !== checksum) {
       this.#mismatches++;
       if (this.#mismatches > mismatchesMax) {
         throw new RangeError(`${this.#mismatches} snapshot chunks failed their checksum`);

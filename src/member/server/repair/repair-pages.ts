@@ -75,7 +75,7 @@ export class RepairPages implements DamagedSource {
     const from = rest.lastIndexOf(mark) + mark.length;
     const hasCopy = (this.crc32(rest.subarray(from, from + length)) | 0) === crc;
     const bytes = Uint8Array.from(rest.subarray(hasCopy ? from : 0).subarray(0, length));
-    if (!hasCopy && !correctBit(bytes, crc, this.crc32)) return false;
+    if (!hasCopy && !correctBit(bytes, crc)) return false;
     pages.patch(file, offset, bytes);
     this.#restored.set(file, offset);
     return true;

@@ -6,6 +6,7 @@ import { KeyLosses } from "../../../store/kv/salvage/key-losses.ts";
 import { StoreSalvage } from "../../../store/kv/salvage/store-salvage.ts";
 import type { StoredRoot } from "../../../store/kv/salvage/stored-root.ts";
 import { SCRATCH_FILES_FROM } from "../../../store/storage/pages/scratch-pages.ts";
+import { stringToKey } from "../../../wire/codec/key-string.ts";
 import { encodeSnapshotMeta } from "../../../wire/codec/snapshot-meta.ts";
 import { encodeSnapshotRecords } from "../../../wire/codec/snapshot-records.ts";
 import { runSteps } from "../../backup/format/offline-pages.ts";
@@ -93,7 +94,7 @@ export function affectedData(damage: CheckpointLosses, salvage?: StoreSalvage): 
   if (salvage === undefined) for (const hole of holes.records) losses.addMissing(hole, hole.cells);
   const items = losses.listed.map(
     (lost): AffectedKeys =>
-      lost.kind === "range" ? withBytes(lost) : { kind: lost.kind, key: bytesOf(lost.key) },
+      lost.kind === "range" ? withBytes(lost) : { kind: lost.kind, key: stringToKey(lost.key) },
   );
   return {
     keys: losses.keys,
@@ -106,9 +107,5 @@ export function affectedData(damage: CheckpointLosses, salvage?: StoreSalvage): 
 
 function withBytes<Range extends { from: string; to: string }>({ from, to, ...others }: Range) {
   const isOpen = to.charCodeAt(0) > 0xff;
-  return { ...others, from: bytesOf(from), to: isOpen ? undefined : bytesOf(to) };
-}
-
-function bytesOf(key: string): Uint8Array {
-  return Uint8Array.from(Buffer.from(key, "latin1"));
+  return { ...others, from: stringToKey(from), to: isOpen ? undefined : stringToKey(to) };
 }

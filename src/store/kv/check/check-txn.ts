@@ -2,7 +2,6 @@ import { assertNever } from "../../../base/invariant.ts";
 import type { TxnCommand, TxnOperation } from "../../../wire/codec/kv-command.ts";
 import { TXN_DEPTH_BOUND } from "../../../wire/codec/kv-txn-depth.ts";
 import { carriesTurnClaim } from "../../../wire/codec/turn-claim.ts";
-import { compareBytes } from "../compare-bytes.ts";
 import { KV_LIMITS_DEFAULTS, type KvLimits, originOf } from "../limits.ts";
 import { checkChanges } from "./check-changes.ts";
 import { checkPut } from "./check-put.ts";
@@ -37,7 +36,7 @@ function mayOverlap(changes: readonly Change[]): boolean {
     if (change.kind === "deleteRange" && change.rangeEnd !== undefined) return true;
     for (let earlier = 0; earlier < at; earlier++) {
       const { key } = changes[earlier]!;
-      if (key.length === change.key.length && compareBytes(key, change.key) === 0) return true;
+      if (key.length === change.key.length && Buffer.compare(key, change.key) === 0) return true;
     }
   }
   return false;

@@ -1,6 +1,5 @@
 import { keyToString } from "../../../wire/codec/key-string.ts";
 import type { CompareAndSwapCommand } from "../../../wire/codec/write-command.ts";
-import { compareBytes } from "../compare-bytes.ts";
 import type { KvStore } from "../kv-store.ts";
 import { type KvRecord, recordValue } from "../records/record.ts";
 import type { WriteOutcome } from "../write-outcome.ts";
@@ -21,5 +20,5 @@ export function applyCompareAndSwap(store: KvStore, command: CompareAndSwapComma
 function matches(record: KvRecord | undefined, expected: Uint8Array | undefined): boolean {
   if (record === undefined || expected === undefined) return record === expected;
   const actual = recordValue(record);
-  return actual.length === expected.length && compareBytes(actual, expected) === 0;
+  return actual.length === expected.length && Buffer.compare(actual, expected) === 0;
 }

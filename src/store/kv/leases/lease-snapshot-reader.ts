@@ -37,7 +37,7 @@ export class LeaseSnapshotReader {
   read({ key, value }: SnapshotRecord): LeasePart {
     const numbers = numbersOf(key);
     if (numbers === undefined) corruptLeases("has a lease record with a malformed key");
-    if (compareBytes(key, this.#lastKey) <= 0) {
+    if (Buffer.compare(key, this.#lastKey) <= 0) {
       corruptLeases("has lease records that are out of order or duplicated");
     }
     this.#lastKey = key.slice();
@@ -116,11 +116,4 @@ const noKey = numberedKey(0);
 
 export function corruptLeases(what: string): never {
   throw new EngineError("DATA_CORRUPTION", `the key-value store snapshot ${what}`);
-}
-
-function compareBytes(a: Uint8Array, b: Uint8Array): number {
-  for (let i = 0; i < a.length && i < b.length; i++) {
-    if (a[i] !== b[i]) return a[i]! - b[i]!;
-  }
-  return a.length - b.length;
 }

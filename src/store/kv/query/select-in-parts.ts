@@ -4,7 +4,6 @@ import type {
   SelectedRangeResult,
   SelectiveRangeQuery,
 } from "../../../wire/codec/kv-command.ts";
-import { compareBytes } from "../compare-bytes.ts";
 import { NO_BYTES } from "../pages/bytes.ts";
 import { type InParts, PART_BYTES } from "../parts.ts";
 import { compareKeys, lowestByte, spanRange } from "../prefix-range.ts";
@@ -120,9 +119,9 @@ class RecentValues {
   }
 
   compare(a: Candidate, b: Candidate): number {
-    const order = compareBytes(a.head, b.head);
+    const order = Buffer.compare(a.head, b.head);
     if (order !== 0 || a.head.length < headBytes) return order;
-    return compareBytes(this.#valueOf(a), this.#valueOf(b));
+    return Buffer.compare(this.#valueOf(a), this.#valueOf(b));
   }
 
   clear(): void {

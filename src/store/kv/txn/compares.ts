@@ -1,7 +1,6 @@
 import { assertNever } from "../../../base/invariant.ts";
 import { keyToString } from "../../../wire/codec/key-string.ts";
 import type { Compare, CompareResult } from "../../../wire/codec/kv-command.ts";
-import { compareBytes } from "../compare-bytes.ts";
 import type { History } from "../history/history.ts";
 import { visibleLease } from "../leases/lease.ts";
 import type { LeaseTable } from "../leases/lease-table.ts";
@@ -141,7 +140,7 @@ function recordHolds(
   if (target !== "value") return satisfies(numberOf(record, target) - compare.number, result);
   if (record === undefined) return false;
   if (!readsValue(record, compare)) return result === "notEqual";
-  return satisfies(compareBytes(recordValue(record), compare.value), result);
+  return satisfies(Buffer.compare(recordValue(record), compare.value), result);
 }
 
 /** Values of different lengths are unequal, whatever their bytes are. */

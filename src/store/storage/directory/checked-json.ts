@@ -1,11 +1,11 @@
-import type { Crc32 } from "../crc32.ts";
+import { crc32 } from "node:zlib";
 import { dataCorruption } from "../storage-errors.ts";
 
 /**
  * Formats readable JSON with a checksum. The first line is exactly `{"crc32":"xxxxxxxx",` and holds
  * the hexadecimal CRC-32 of all bytes after that line.
  */
-export function formatCheckedJson(fields: object, crc32: Crc32): Uint8Array {
+export function formatCheckedJson(fields: object): Uint8Array {
   const text = JSON.stringify(fields, undefined, 2);
   const rest = new TextEncoder().encode(`${text.slice("{\n".length)}\n`);
   const head = new TextEncoder().encode(`{"crc32":"${hexadecimal(crc32(rest))}",\n`);
@@ -16,7 +16,7 @@ export function formatCheckedJson(fields: object, crc32: Crc32): Uint8Array {
 }
 
 /** Verifies and parses the checksummed JSON read from `path`. Throws `DATA_CORRUPTION`. */
-export function parseCheckedJson(path: string, bytes: Uint8Array, crc32: Crc32): unknown {
+export function parseCheckedJson(path: string, bytes: Uint8Array): unknown {
   const text = new TextDecoder().decode(bytes);
   const head = /^\{"crc32":"([0-9a-f]{8})",\n/.exec(text);
   if (head === null) throw dataCorruption(path, 0, "its first line is not a checksum");

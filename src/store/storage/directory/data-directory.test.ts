@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import { EngineError } from "../../../base/errors.ts";
-import { tableCrc32 } from "../crc32.ts";
 import { commandEntries, testIdentity } from "../testing/log-session.ts";
 import { seededRandom } from "../testing/seeded-random.ts";
 import { SimulatedStorage, settled } from "../testing/simulated-storage.ts";
@@ -40,7 +39,7 @@ describe("a data directory", () => {
   it("treats an identity file that predates joinedAt as belonging to an initial member", async () => {
     const storage = await usedDirectory();
     const { joinedAt: _, ...older } = testIdentity;
-    const bytes = formatIdentity(older as typeof testIdentity, tableCrc32);
+    const bytes = formatIdentity(older as typeof testIdentity);
     expect(new TextDecoder().decode(bytes)).not.toContain("joinedAt");
     storage.disk.replace(identityPath, bytes);
     const session = await storage.open();
@@ -79,7 +78,7 @@ describe("a data directory", () => {
 
   it("rejects a newer format without modifying any files", async () => {
     const storage = await usedDirectory();
-    storage.disk.replace(identityPath, formatIdentity(testIdentity, tableCrc32, 3));
+    storage.disk.replace(identityPath, formatIdentity(testIdentity, 3));
     const before = storage.disk.paths().map((path) => storage.disk.contentOf(path));
     await expect(storage.open()).rejects.toMatchObject({
       code: "VERSION_MISMATCH",

@@ -1,4 +1,3 @@
-import type { Crc32 } from "../crc32.ts";
 import type { FileSystem } from "../file-system.ts";
 import { readSmallFile, replaceSmallFile } from "../small-file.ts";
 import { dataCorruption, naming } from "../storage-errors.ts";
@@ -35,7 +34,6 @@ export interface ExchangeContext {
   /** The data directory. The caller must hold its lock. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
-  readonly crc32: Crc32;
 }
 
 export const PREPARED_NAME = "prepared";
@@ -53,8 +51,8 @@ export function isExchangeName(name: string): boolean {
 
 /** Commits an exchange and carries it out. */
 export async function exchangeFiles(context: ExchangeContext, exchange: Exchange): Promise<void> {
-  const { directory, fileSystem, crc32 } = context;
-  const bytes = formatCheckedJson({ ...exchange }, crc32);
+  const { directory, fileSystem } = context;
+  const bytes = formatCheckedJson({ ...exchange });
   await naming("writing", `${directory}/${EXCHANGE_NAME}`, () =>
     replaceSmallFile(fileSystem, directory, EXCHANGE_NAME, bytes),
   );
@@ -87,7 +85,7 @@ export async function finishExchange(context: ExchangeContext): Promise<Exchange
 }
 
 async function readExchange(context: ExchangeContext): Promise<Exchange | undefined> {
-  const { directory, fileSystem, crc32 } = context;
+  const { directory, fileSystem } = context;
   const path = `${directory}/${EXCHANGE_NAME}`;
   return naming("reading", path, async () => {
     const status = await fileSystem.stat(path);
@@ -96,7 +94,7 @@ async function readExchange(context: ExchangeContext): Promise<Exchange | undefi
     const bytes = await readSmallFile(fileSystem, path, status.bytes);
     // The writer may have been killed before it synced the directory.
     await fileSystem.syncDirectory(directory);
-    const exchange = parseCheckedJson(path, bytes, crc32) as Exchange;
+    const exchange = parseCheckedJson(path, bytes) as Exchange;
     if (isExchange(exchange)) return exchange;
     throw dataCorruption(path, 0, "it is not a list of files to move");
   });

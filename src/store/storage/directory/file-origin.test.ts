@@ -2,7 +2,6 @@ import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { crc32 } from "node:zlib";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { isLinux, skipAllIf } from "../../../../tools/checks/platforms/skips.ts";
 import { nodeFileSystem } from "../node/node-file-system.ts";
@@ -39,7 +38,6 @@ function machine(hasStatx: boolean) {
       const file = await StartFile.open({
         directory,
         fileSystem: nodeFileSystem,
-        crc32,
         randomBytes: (count) => new Uint8Array(count),
         beganAlone: false,
         instanceId: "1".repeat(32),

@@ -3,7 +3,6 @@ import type { LogIndex } from "../../../base/ids.ts";
 import type { NodeIdentity, StoreOrigin } from "../../../raft/ports/storage-engine.ts";
 import { CodecError } from "../../../wire/codec/codec-error.ts";
 import { encodeConfigurationRecord } from "../../../wire/codec/configuration-record.ts";
-import type { Crc32 } from "../crc32.ts";
 import type { FileSystem } from "../file-system.ts";
 import { readSmallFile, replaceSmallFile } from "../small-file.ts";
 import { dataCorruption, naming } from "../storage-errors.ts";
@@ -45,16 +44,14 @@ export interface IdentityFile {
 export async function readIdentity(
   fileSystem: FileSystem,
   directory: string,
-  crc32: Crc32,
 ): Promise<NodeIdentity | undefined> {
-  return (await readIdentityFile(fileSystem, directory, crc32))?.identity;
+  return (await readIdentityFile(fileSystem, directory))?.identity;
 }
 
 /** Like `readIdentity`, with the directory's format. */
 export async function readIdentityFile(
   fileSystem: FileSystem,
   directory: string,
-  crc32: Crc32,
 ): Promise<IdentityFile | undefined> {
   const path = `${directory}/${IDENTITY_NAME}`;
   return naming("reading", path, async () => {
@@ -63,7 +60,7 @@ export async function readIdentityFile(
     refuseWrongKind(path, status, "file");
     await fileSystem.syncDirectory(directory);
     const bytesMax = Math.min(status.bytes, identityBytesMax);
-    return parseIdentity(path, await readSmallFile(fileSystem, path, bytesMax), crc32);
+    return parseIdentity(path, await readSmallFile(fileSystem, path, bytesMax));
   });
 }
 
@@ -72,10 +69,9 @@ export async function writeIdentity(
   fileSystem: FileSystem,
   directory: string,
   { identity, format }: IdentityFile,
-  crc32: Crc32,
 ): Promise<void> {
   const path = `${directory}/${IDENTITY_NAME}`;
-  const bytes = formatIdentity(identity, crc32, format);
+  const bytes = formatIdentity(identity, format);
   await naming("writing", path, () => {
     return replaceSmallFile(fileSystem, directory, IDENTITY_NAME, bytes);
   });
@@ -84,14 +80,13 @@ export async function writeIdentity(
 /** Encodes the contents of `identity.json`. */
 export function formatIdentity(
   identity: NodeIdentity,
-  crc32: Crc32,
   format: number = SNAPSHOT_FORMAT,
 ): Uint8Array {
-  return formatCheckedJson({ format, ...identity }, crc32);
+  return formatCheckedJson({ format, ...identity });
 }
 
-function parseIdentity(path: string, bytes: Uint8Array, crc32: Crc32): IdentityFile {
-  const fields = parseCheckedJson(path, bytes, crc32) as StoredIdentity;
+function parseIdentity(path: string, bytes: Uint8Array): IdentityFile {
+  const fields = parseCheckedJson(path, bytes) as StoredIdentity;
   if (Number.isInteger(fields.format) && fields.format > DIRECTORY_FORMAT) {
     throw new EngineError(
       "VERSION_MISMATCH",

@@ -7,7 +7,6 @@ import type {
   StartRecords,
 } from "../../../raft/ports/storage-engine.ts";
 import { startAfter } from "../../../raft/start-lineage.ts";
-import type { Crc32 } from "../crc32.ts";
 import type { FileSystem } from "../file-system.ts";
 import { readSmallFile, replaceSmallFile } from "../small-file.ts";
 import { dataCorruption, FileDamage, isNoSpace, naming } from "../storage-errors.ts";
@@ -36,7 +35,6 @@ export const LONE_STARTS_NAME = ".starts";
 export interface StartFileContext {
   readonly directory: string;
   readonly fileSystem: FileSystem;
-  readonly crc32: Crc32;
   readonly randomBytes: (count: number) => Uint8Array;
   /** Whether the directory was created as a cluster of one. */
   readonly beganAlone: boolean;
@@ -77,8 +75,8 @@ export class StartFile implements StartRecords {
    */
   static async open(context: StartFileContext): Promise<StartFile | undefined> {
     const found = await readNewest(context);
-    const nonce = Array.from(context.randomBytes(8), (byte) => byte.toString(16).padStart(2, "0"));
-    const own = startAfter(found?.own, nonce.join(""));
+    const nonce = context.randomBytes(8).toHex();
+    const own = startAfter(found?.own, nonce);
     const file = new StartFile(context, { members: {}, ...found, own });
     try {
       await file.#write();
@@ -138,7 +136,7 @@ export class StartFile implements StartRecords {
   }
 
   async #write(): Promise<void> {
-    const { directory, fileSystem, crc32, beganAlone, instanceId } = this.#context;
+    const { directory, fileSystem, beganAlone, instanceId } = this.#context;
     const isAlone = beganAlone && this.#members.size === 0;
     const name = isAlone ? LONE_STARTS_NAME : STARTS_NAME;
     const path = `${directory}/${name}`;
@@ -148,7 +146,7 @@ export class StartFile implements StartRecords {
     const isStable = await naming("writing", path, async () => {
       await replaceSmallFile(fileSystem, directory, name, async (temporary) => {
         if (!isAlone && this.#keepsOrigin) origin = originOf(await fileSystem.stat(temporary));
-        return formatCheckedJson({ ...content, ...marks, ...origin }, crc32);
+        return formatCheckedJson({ ...content, ...marks, ...origin });
       });
       return Object.keys(origin).length === 0 || !isCopied(origin, await fileSystem.stat(path));
     });
@@ -178,14 +176,14 @@ async function readNewest(context: ReadContext): Promise<Content | undefined> {
  * rolled back.
  */
 async function read(context: ReadContext, name: string): Promise<Content | undefined> {
-  const { directory, fileSystem, crc32, instanceId, onNotice } = context;
+  const { directory, fileSystem, instanceId, onNotice } = context;
   const path = `${directory}/${name}`;
   const status = await naming("reading", path, () => fileSystem.stat(path));
   if (status === undefined) return undefined;
   refuseWrongKind(path, status, "file");
   const bytes = await naming("reading", path, () => readSmallFile(fileSystem, path, status.bytes));
   try {
-    const fields = parseCheckedJson(path, bytes, crc32);
+    const fields = parseCheckedJson(path, bytes);
     checkStartsShape(path, fields);
     const content = fields as Content;
     // The file stays when the data is replaced, but what the old directory knew no longer counts.

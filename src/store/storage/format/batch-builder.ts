@@ -4,7 +4,6 @@ import type { HardState } from "../../../raft/effects.ts";
 import type { Entry } from "../../../raft/entry.ts";
 import { entrySize, writeEntry } from "../../../wire/codec/entry-encoder.ts";
 import { Writer } from "../../../wire/codec/writer.ts";
-import type { Crc32 } from "../crc32.ts";
 import { type BatchStamp, sealBatch } from "./batch-header.ts";
 import { putUint32 } from "./little-endian.ts";
 import { BATCH_HEADER_BYTES, padToSector, SECTOR_BYTES } from "./log-format.ts";
@@ -143,10 +142,10 @@ export class BatchBuilder {
   }
 
   /** Writes the header. Nothing may be added until `reset`. */
-  finish(stamp: BatchStamp, crc32: Crc32): void {
+  finish(stamp: BatchStamp): void {
     this.#closeRun();
     this.#writer.ensure(SECTOR_BYTES);
-    sealBatch(this.#writer.bytes, this.#writer.position, stamp, crc32);
+    sealBatch(this.#writer.bytes, this.#writer.position, stamp);
   }
 
   /** Empties the builder but keeps its buffer. `roomBytes` lowers `bytesMax` for the next batch. */

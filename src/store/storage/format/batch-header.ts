@@ -1,4 +1,4 @@
-import type { Crc32 } from "../crc32.ts";
+import { crc32 } from "node:zlib";
 import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.ts";
 import { BATCH_HEADER_BYTES, FORMAT_VERSION, padToSector, SECTOR_BYTES } from "./log-format.ts";
 
@@ -30,7 +30,7 @@ export type BatchStamp = Pick<BatchHeader, "kind" | "nonce" | "sequence" | "comm
  * padding it and writing the header. Returns the end offset after padding; `bytes` must be at least
  * that long.
  */
-export function sealBatch(bytes: Uint8Array, end: number, stamp: BatchStamp, crc32: Crc32): number {
+export function sealBatch(bytes: Uint8Array, end: number, stamp: BatchStamp): number {
   const paddedEnd = padToSector(end);
   bytes.fill(0, end, paddedEnd);
   bytes.fill(0, 0, BATCH_HEADER_BYTES);
@@ -47,11 +47,7 @@ export function sealBatch(bytes: Uint8Array, end: number, stamp: BatchStamp, crc
 }
 
 /** Parses the header at `at`. Returns `undefined` if it is missing or damaged. */
-export function parseBatchHeader(
-  bytes: Uint8Array,
-  at: number,
-  crc32: Crc32,
-): BatchHeader | undefined {
+export function parseBatchHeader(bytes: Uint8Array, at: number): BatchHeader | undefined {
   if (at + BATCH_HEADER_BYTES > bytes.length || getUint32(bytes, at) !== magic) return undefined;
   if (getUint32(bytes, at + 60) !== crc32(bytes.subarray(at, at + headerCrcOffset))) {
     return undefined;

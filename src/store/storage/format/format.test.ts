@@ -2,7 +2,6 @@ import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { LogIndex, Term } from "../../../base/ids.ts";
-import { tableCrc32 } from "../crc32.ts";
 import { readDataRecords } from "../log/data-records.ts";
 import { parseSegmentName, segmentName, spareName } from "../log/segment-name.ts";
 import { commandEntries, commandEntry, hardStateOf } from "../testing/log-session.ts";
@@ -10,16 +9,6 @@ import { BatchBuilder, type BatchRun, type LogChange } from "./batch-builder.ts"
 import { batchBytes, looksLikeBatch, parseBatchHeader, sealBatch } from "./batch-header.ts";
 import { getUint32, getUint64, putUint32, putUint64 } from "./little-endian.ts";
 import { getSegmentRecord, putSegmentRecord, segmentRecord } from "./records.ts";
-
-describe("tableCrc32", () => {
-  it("matches zlib", async () => {
-    await fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 600 }), (data) => {
-        expect(tableCrc32(data)).toBe(crc32(data));
-      }),
-    );
-  });
-});
 
 describe("little-endian fields", () => {
   it("round-trip every integer up to 2^53 - 1", async () => {
@@ -51,8 +40,8 @@ describe("a batch", () => {
   it("round-trips with its seal, zero-padded to whole sectors", () => {
     for (const payloadBytes of [0, 1, 447, 448, 449, 1000]) {
       const bytes = new Uint8Array(2048).fill(0xee);
-      const end = sealBatch(bytes, 64 + payloadBytes, stamp, crc32);
-      const header = parseBatchHeader(bytes, 0, crc32)!;
+      const end = sealBatch(bytes, 64 + payloadBytes, stamp);
+      const header = parseBatchHeader(bytes, 0)!;
       expect(header).toMatchObject({ ...stamp, version: 1, payloadBytes });
       expect(batchBytes(header)).toBe(end);
       expect(end % 512).toBe(0);
@@ -63,10 +52,10 @@ describe("a batch", () => {
 
   it("is rejected if any header bit is flipped", () => {
     const bytes = new Uint8Array(512);
-    sealBatch(bytes, 64, stamp, crc32);
+    sealBatch(bytes, 64, stamp);
     for (let bit = 0; bit < 64 * 8; bit++) {
       bytes[bit >> 3]! ^= 1 << (bit & 7);
-      expect(parseBatchHeader(bytes, 0, crc32), `bit ${bit}`).toBeUndefined();
+      expect(parseBatchHeader(bytes, 0), `bit ${bit}`).toBeUndefined();
       bytes[bit >> 3]! ^= 1 << (bit & 7);
     }
     expect(looksLikeBatch(bytes, 0, stamp.nonce)).toBe(true);
@@ -88,7 +77,7 @@ describe("BatchBuilder", () => {
     for (const entry of entries) expect(builder.addEntry(entry, openRun)).toBe(true);
     builder.addHardState(hardStateOf(3, 9));
     builder.addEntry(commandEntry(4, 3), openRun);
-    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 }, crc32);
+    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 });
     expect(asked).toEqual([1, 4, 3, 4]);
     expect(runsOf(builder.changes).map(({ first, count, term }) => [first, count, term])).toEqual([
       [1, 3, 1],
@@ -96,7 +85,7 @@ describe("BatchBuilder", () => {
       [3, 1, 3],
       [4, 1, 3],
     ]);
-    const { payloadBytes } = parseBatchHeader(builder.bytes, 0, crc32)!;
+    const { payloadBytes } = parseBatchHeader(builder.bytes, 0)!;
     const records = readDataRecords(builder.bytes, payloadBytes)!;
     expect(records.hardState).toEqual(hardStateOf(3, 9));
     expect(records.changes).toMatchObject(builder.changes);
@@ -109,10 +98,10 @@ describe("BatchBuilder", () => {
     expect(builder.addReset(base)).toBe(true);
     builder.addEntry(commandEntry(base.index + 1, 9), () => base.term);
     builder.addHardState(hardStateOf(9));
-    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 }, crc32);
+    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 });
     const kinds = builder.changes.map((change) => change.kind);
     expect(kinds).toEqual(["run", "reset", "run"]);
-    const { payloadBytes } = parseBatchHeader(builder.bytes, 0, crc32)!;
+    const { payloadBytes } = parseBatchHeader(builder.bytes, 0)!;
     const records = readDataRecords(builder.bytes, payloadBytes)!;
     expect(records.changes).toMatchObject(builder.changes);
     expect(records.changes[1]).toEqual({ kind: "reset", base });
@@ -125,7 +114,7 @@ describe("BatchBuilder", () => {
     expect(builder.byteLength).toBeGreaterThan(1024);
     expect(builder.addEntry(commandEntry(2, 1), noPrevious)).toBe(false);
     expect(builder.addHardState(hardStateOf(1))).toBe(false);
-    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 }, crc32);
+    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 });
     expect(builder.changes).toHaveLength(1);
     builder.reset();
     expect(builder.addEntry(commandEntry(1, 1, "x".repeat(5000)), noPrevious)).toBe(false);
@@ -137,8 +126,8 @@ describe("readDataRecords", () => {
   it("rejects a payload whose records do not fill it exactly", () => {
     const builder = new BatchBuilder(8192, 8192);
     for (const entry of commandEntries(1, 4)) builder.addEntry(entry, () => 0 as Term);
-    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 }, crc32);
-    const { payloadBytes } = parseBatchHeader(builder.bytes, 0, crc32)!;
+    builder.finish({ kind: "data", nonce: 1n, sequence: 1, commitIndex: 0 });
+    const { payloadBytes } = parseBatchHeader(builder.bytes, 0)!;
     expect(readDataRecords(builder.bytes, payloadBytes)).toBeDefined();
     for (const wrong of [payloadBytes - 1, payloadBytes + 1, 39, 7]) {
       expect(readDataRecords(builder.bytes, wrong)).toBeUndefined();

@@ -67,7 +67,7 @@ export class BatchAppender {
     }
     const { nonce } = segment;
     const sequence = this.#sequence;
-    builder.finish({ kind: "data", nonce, sequence, commitIndex }, this.#context.crc32);
+    builder.finish({ kind: "data", nonce, sequence, commitIndex });
     await this.#write(segment, builder.bytes, bytes, this.isAlone && isSmall(builder));
     const offset = segment.end;
     this.#advance(segment, bytes, "data");
@@ -143,7 +143,7 @@ export class BatchAppender {
     const segment = this.#map.current;
     const commitIndex = this.#commitIndex;
     const stamp = { kind, nonce: segment.nonce, sequence: this.#sequence, commitIndex };
-    const bytes = sealBatch(this.#control, end, stamp, this.#context.crc32);
+    const bytes = sealBatch(this.#control, end, stamp);
     await this.#write(segment, this.#control, bytes);
     this.#advance(segment, bytes, kind);
   }

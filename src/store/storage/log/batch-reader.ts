@@ -1,5 +1,5 @@
+import { crc32 } from "node:zlib";
 import { EngineError } from "../../../base/errors.ts";
-import type { Crc32 } from "../crc32.ts";
 import {
   type BatchHeader,
   batchBytes,
@@ -36,11 +36,10 @@ export async function readBatch(
   offset: number,
   limit: number,
   expected: ExpectedBatch,
-  crc32: Crc32,
 ): Promise<CheckedBatch | undefined> {
   if (offset + SECTOR_BYTES > limit) return undefined;
   if (!reader.has(offset, SECTOR_BYTES)) await reader.load(offset, SECTOR_BYTES);
-  const header = parseBatchHeader(reader.view(offset, BATCH_HEADER_BYTES), 0, crc32);
+  const header = parseBatchHeader(reader.view(offset, BATCH_HEADER_BYTES), 0);
   if (header === undefined) return undefined;
   if (expected.nonce !== undefined && header.nonce !== expected.nonce) return undefined;
   if (expected.sequence !== undefined && header.sequence !== expected.sequence) return undefined;

@@ -61,7 +61,7 @@ async function refuseUsedLog(context: LogContext): Promise<void> {
   try {
     const reader = new SegmentReader(path, file, () => bytes, readBuffer(bytes));
     const wanted = { nonce: undefined, sequence: 1 };
-    const used = await findLaterBatch(reader, { from: 0, to: bytes }, wanted, context.crc32);
+    const used = await findLaterBatch(reader, { from: 0, to: bytes }, wanted);
     if (used !== undefined) throw identityMissing(path, used.offset);
   } finally {
     await file.close();

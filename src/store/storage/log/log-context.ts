@@ -1,5 +1,4 @@
 import type { Clock } from "../../../base/ports/clock.ts";
-import type { Crc32 } from "../crc32.ts";
 import type { FileSystem } from "../file-system.ts";
 import { type Nonce, nonceAt } from "../format/batch-header.ts";
 import type { LogCounters } from "./log-counters.ts";
@@ -9,7 +8,6 @@ export interface LogContext {
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
-  readonly crc32: Crc32;
   /** The source of nonces. It must not repeat across restarts. */
   readonly randomBytes: (count: number) => Uint8Array;
   /** The smallest size of a prepared segment, at most `segmentBytes`. */

@@ -124,7 +124,7 @@ export class LogReader {
     const { unreadTo, bytes, path, nonce } = segment;
     if (unreadTo === undefined || !this.#map.segments.includes(segment)) return;
     const reader = new SegmentReader(path, segment.file, () => bytes, readBuffer(bytes));
-    const replay = new LogReplay(this.#context);
+    const replay = new LogReplay();
     try {
       const end = await replay.replay(segment, reader, () => undefined);
       const { map } = replay;
@@ -166,8 +166,7 @@ export class LogReader {
     this.#checked = undefined;
     const expected = { nonce: segment.nonce, sequence: undefined };
     const limit = place.batchOffset + place.batchBytes;
-    const { crc32 } = this.#context;
-    const batch = await readBatch(reader, offset, limit, expected, crc32);
+    const batch = await readBatch(reader, offset, limit, expected);
     if (batch !== undefined) {
       countWork("reading the log", batch.bytes.length / 1024);
       this.#checked = { segment, offset, bytes: batch.bytes };

@@ -8,7 +8,6 @@ import { dataCorruption } from "../storage-errors.ts";
 import { type CheckedBatch, readBatch } from "./batch-reader.ts";
 import { type DataRecords, readDataRecords } from "./data-records.ts";
 import { logConflict } from "./log-conflict.ts";
-import type { LogContext } from "./log-context.ts";
 import { LogMap } from "./log-map.ts";
 import {
   conflictIn,
@@ -49,7 +48,6 @@ export type BatchCheck = (batch: StoredBatch, changes: readonly LogChange[]) => 
  * entries. A batch that breaks a rule in `log-rules.ts` is rejected before any of it takes effect.
  */
 export class LogReplay {
-  readonly #context: LogContext;
   readonly #checkBatch: BatchCheck | undefined;
   #map: LogMap | undefined;
   #hardState: HardState | undefined;
@@ -59,8 +57,7 @@ export class LogReplay {
   #isPlaced = true;
   #knowsHardState = false;
 
-  constructor(context: LogContext, checkBatch?: BatchCheck) {
-    this.#context = context;
+  constructor(checkBatch?: BatchCheck) {
     this.#checkBatch = checkBatch;
   }
 
@@ -171,7 +168,7 @@ export class LogReplay {
     nonce: Nonce | undefined,
   ): Promise<CheckedBatch | undefined> {
     const expected = { nonce, sequence: this.nextSequence };
-    return readBatch(reader, offset, limit, expected, this.#context.crc32);
+    return readBatch(reader, offset, limit, expected);
   }
 
   #tail(reader: SegmentReader, offset: number, nonce: Nonce | undefined): SegmentEnd {

@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { BatchId, LogIndex } from "../../../base/ids.ts";
@@ -13,7 +12,6 @@ import {
   type MemoryLogContent,
   newMemoryLogContent,
 } from "../memory/memory-log-content.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
 import {
   commandEntries,
   entryText,
@@ -103,8 +101,6 @@ class CrashingNode {
       directory: "/data",
       fileSystem: this.disk.fileSystem,
       clock: this.clock,
-      crc32,
-      sha256: nodeSha256,
       randomBytes: randomBytesOf(this.#random),
     });
     const opening = storage.open(openOptions());

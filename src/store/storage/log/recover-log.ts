@@ -102,7 +102,7 @@ export class LogRecovery {
     this.#context = context;
     this.#files = files;
     this.#reports = reports;
-    this.#replay = new LogReplay(context, checkBatch);
+    this.#replay = new LogReplay(checkBatch);
     this.#buffer = readBuffer(Math.max(0, ...files.map((file) => file.bytes)));
   }
 
@@ -113,7 +113,7 @@ export class LogRecovery {
 
   /** Makes `run` skip segments that are kept only for followers. See `findUnneeded`. */
   async leaveUnneeded(covered: LogIndex): Promise<void> {
-    this.#unneeded = await findUnneeded(this.#context, this.#files, covered);
+    this.#unneeded = await findUnneeded(this.#files, covered);
   }
 
   /**
@@ -198,7 +198,7 @@ export class LogRecovery {
     bad: HeldSegment = scanned,
   ): Promise<void> {
     const range = { from, to: scanned.bytes };
-    const later = await findLaterBatch(reader, range, wanted, this.#context.crc32);
+    const later = await findLaterBatch(reader, range, wanted);
     if (later === undefined) return;
     const where = `byte ${later.offset} of ${scanned.path}`;
     const what = `batch ${wanted.sequence} is not valid, but batch ${later.header.sequence} at ${where} is`;

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import type { LogIndex, Term } from "../../../base/ids.ts";
-import { tableCrc32 } from "../crc32.ts";
 import { parseBatchHeader, sealBatch } from "../format/batch-header.ts";
 import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
 import { getSegmentRecord, putSegmentRecord } from "../format/records.ts";
@@ -114,11 +113,11 @@ describe("recovery across several segments", () => {
   it("rejects a segment that does not start where the previous one ended", async () => {
     const storage = await rolledLog(20);
     const content = storage.disk.contentOf(second);
-    const header = parseBatchHeader(content, 0, tableCrc32)!;
+    const header = parseBatchHeader(content, 0)!;
     const record = getSegmentRecord(content, BATCH_HEADER_BYTES);
     const position = { ...record.position, index: (record.position.index - 1) as LogIndex };
     putSegmentRecord(content, BATCH_HEADER_BYTES, { ...record, position });
-    sealBatch(content, BATCH_HEADER_BYTES + header.payloadBytes, header, tableCrc32);
+    sealBatch(content, BATCH_HEADER_BYTES + header.payloadBytes, header);
     storage.disk.replace(second, content);
     await expect(storage.open()).rejects.toMatchObject({
       code: "DATA_CORRUPTION",
@@ -226,7 +225,7 @@ describe("recovery of recycled segments", () => {
       await session.persist({ entries: [commandEntry(index, 1, "g".repeat(400))] });
       await settled();
       const current = usedSegments(storage).at(-1)!;
-      nonces.add(parseBatchHeader(storage.disk.contentOf(current), 0, tableCrc32)!.nonce);
+      nonces.add(parseBatchHeader(storage.disk.contentOf(current), 0)!.nonce);
       if (index % 20 === 0) await session.log.purge({ index: index as LogIndex, term: 1 as Term });
     }
     expect(nonces.size).toBeGreaterThan(20);

@@ -1,6 +1,6 @@
+import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import type { LogIndex } from "../../../base/ids.ts";
-import { tableCrc32 } from "../crc32.ts";
 import { batchBytes, parseBatchHeader, sealBatch } from "../format/batch-header.ts";
 import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
 import { batchOffsets } from "../testing/batch-offsets.ts";
@@ -57,12 +57,12 @@ describe("recovery of a torn tail", () => {
     const storage = await killedAfterTwoBatches();
     const image = storage.disk.contentOf(first).slice();
     const last = batchOffsets(image).at(-1)!;
-    const header = parseBatchHeader(image, last, tableCrc32)!;
+    const header = parseBatchHeader(image, last)!;
     // Such bytes can come from a user value in a batch that was torn.
     const foreign = new Uint8Array(SECTOR_BYTES);
     const nonce = header.nonce ^ 1n;
     const seal = { kind: "seal", nonce, sequence: header.sequence + 1, commitIndex: 6 as LogIndex };
-    sealBatch(foreign, BATCH_HEADER_BYTES, seal as never, tableCrc32);
+    sealBatch(foreign, BATCH_HEADER_BYTES, seal as never);
     image.set(foreign, last + batchBytes(header));
     storage.disk.replace(first, image);
     const { recovered } = (await storage.open()).log;
@@ -89,7 +89,7 @@ describe("recovery of a torn tail", () => {
     const torn = batchOffsets(storage.disk.contentOf(first)).at(-1)!;
     storage.disk.flip(first, torn + 80);
     await storage.open();
-    const header = parseBatchHeader(storage.disk.contentOf(first), torn, tableCrc32);
+    const header = parseBatchHeader(storage.disk.contentOf(first), torn);
     expect(header).toMatchObject({ kind: "seal" });
   });
 
@@ -209,10 +209,10 @@ describe("recovery of a newer format", () => {
     const storage = await closedAfterThreeBatches();
     const content = storage.disk.contentOf(first);
     const sector = content.slice(512, 1024);
-    const header = parseBatchHeader(sector, 0, tableCrc32)!;
-    sealBatch(sector, 64, { ...header, kind: "seal" }, tableCrc32);
+    const header = parseBatchHeader(sector, 0)!;
+    sealBatch(sector, 64, { ...header, kind: "seal" });
     sector[4] = 2;
-    new DataView(sector.buffer).setUint32(60, tableCrc32(sector.subarray(0, 60)), true);
+    new DataView(sector.buffer).setUint32(60, crc32(sector.subarray(0, 60)), true);
     content.set(sector, 512);
     storage.disk.replace(first, content);
     await expect(storage.open()).rejects.toMatchObject({

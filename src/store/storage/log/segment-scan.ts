@@ -1,4 +1,3 @@
-import type { Crc32 } from "../crc32.ts";
 import {
   type BatchHeader,
   type Nonce,
@@ -22,7 +21,6 @@ export async function findLaterBatch(
   reader: SegmentReader,
   range: { readonly from: number; readonly to: number },
   wanted: { readonly nonce: Nonce | undefined; readonly sequence: number },
-  crc32: Crc32,
 ): Promise<FoundBatch | undefined> {
   let offset = range.from;
   while (offset + SECTOR_BYTES <= range.to) {
@@ -31,7 +29,7 @@ export async function findLaterBatch(
     const sectors = reader.view(offset, length);
     let at = nextCandidate(sectors, 0);
     for (; at < length; at = nextCandidate(sectors, at + SECTOR_BYTES)) {
-      const header = parseBatchHeader(sectors, at, crc32);
+      const header = parseBatchHeader(sectors, at);
       if (header === undefined || header.sequence <= wanted.sequence) continue;
       if (wanted.nonce !== undefined && header.nonce !== wanted.nonce) continue;
       return { offset: offset + at, header };

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import type { LogIndex, Term } from "../../../base/ids.ts";
-import { tableCrc32 } from "../crc32.ts";
 import { parseBatchHeader, sealBatch } from "../format/batch-header.ts";
 import { BATCH_HEADER_BYTES } from "../format/log-format.ts";
 import { getSegmentRecord, putSegmentRecord } from "../format/records.ts";
@@ -65,11 +64,11 @@ describe("segments kept only for followers", () => {
     const storage = await coveredLog(80, () => 2);
     const third = "/data/log/0000000000000003.log";
     const bytes = storage.disk.contentOf(third);
-    const header = parseBatchHeader(bytes, 0, tableCrc32)!;
+    const header = parseBatchHeader(bytes, 0)!;
     const record = getSegmentRecord(bytes, BATCH_HEADER_BYTES);
     const position = { ...record.position, term: 1 as Term };
     putSegmentRecord(bytes, BATCH_HEADER_BYTES, { ...record, position });
-    sealBatch(bytes, BATCH_HEADER_BYTES + header.payloadBytes, header, tableCrc32);
+    sealBatch(bytes, BATCH_HEADER_BYTES + header.payloadBytes, header);
     storage.disk.replace(third, bytes);
     await expect(storage.open()).rejects.toMatchObject({ code: "DATA_CORRUPTION", path: third });
   });

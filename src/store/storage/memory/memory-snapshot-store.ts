@@ -6,7 +6,7 @@ import type {
   SnapshotStore,
   SnapshotWriter,
 } from "../../../raft/ports/snapshot-store.ts";
-import { type NewSha256, sameBytes } from "../sha256.ts";
+import { Sha256 } from "../sha256.ts";
 import { sameLabel } from "../snapshots/same-label.ts";
 import {
   beyondLabel,
@@ -37,15 +37,13 @@ export function newMemorySnapshotContent(): MemorySnapshotContent {
 /** The snapshots of a `MemoryStorage`. */
 export class MemorySnapshotStore implements SnapshotStore {
   readonly #content: MemorySnapshotContent;
-  readonly #sha256: NewSha256;
   readonly #kept: number;
   #receiver: MemorySnapshotWriter | undefined;
   #isClosed = false;
   #hasCrashed = false;
 
-  constructor(content: MemorySnapshotContent, sha256: NewSha256, kept: number) {
+  constructor(content: MemorySnapshotContent, kept: number) {
     this.#content = content;
-    this.#sha256 = sha256;
     this.#kept = kept;
     for (const stored of content.complete) stored.holds = 0;
   }
@@ -127,12 +125,12 @@ export class MemorySnapshotStore implements SnapshotStore {
       const what = `it has ${content.length} bytes, expected ${label.bytes}`;
       throw transferCorruption(path, what);
     }
-    if (sameBytes(this.#hashOf(content), label.checksum)) return;
+    if (Buffer.compare(this.#hashOf(content), label.checksum) === 0) return;
     throw transferCorruption(path, "its SHA-256 does not match the announced checksum");
   }
 
   #hashOf(content: Uint8Array): Uint8Array {
-    const hash = this.#sha256();
+    const hash = new Sha256();
     hash.update(content);
     return hash.digest();
   }

@@ -8,8 +8,6 @@ import type {
   StorageEngine,
 } from "../../../raft/ports/storage-engine.ts";
 import { nodeClock } from "../node/node-clock.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
-import type { NewSha256 } from "../sha256.ts";
 import {
   type MemoryLogContent,
   newMemoryLogContent,
@@ -24,8 +22,6 @@ import {
 
 /** Options for `MemoryStorage`. */
 export interface MemoryStorageOptions {
-  /** @defaultValue Node's implementation */
-  readonly sha256?: NewSha256;
   /**
    * Number of complete snapshots to keep.
    * @defaultValue 2
@@ -50,7 +46,7 @@ export class MemoryStorage implements StorageEngine {
   /** The default `clock` is the real one. */
   constructor(clock: Clock = nodeClock, options: MemoryStorageOptions = {}) {
     this.#clock = clock;
-    this.#options = { sha256: nodeSha256, snapshotsKept: 2, ...options };
+    this.#options = { snapshotsKept: 2, ...options };
   }
 
   /** Rejects with `DATA_DIR_LOCKED` if the storage is already open. */
@@ -62,8 +58,8 @@ export class MemoryStorage implements StorageEngine {
       );
     }
     this.#identity ??= await options.createIdentity();
-    const { sha256, snapshotsKept } = this.#options;
-    const snapshots = new MemorySnapshotStore(this.#snapshotContent, sha256, snapshotsKept);
+    const { snapshotsKept } = this.#options;
+    const snapshots = new MemorySnapshotStore(this.#snapshotContent, snapshotsKept);
     reconcileContent(this.#content, snapshots.newest?.lastIncluded);
     const log = new MemoryLogStore(this.#clock, this.#content);
     this.#log = log;

@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import * as path from "node:path";
-import { crc32 } from "node:zlib";
 import type { Clock } from "../../../base/ports/clock.ts";
 import type { OpenedStorage, OpenStorageOptions } from "../../../raft/ports/storage-engine.ts";
 import { fillDirectory, fillIfEmpty } from "../directory/fill-directory.ts";
@@ -12,7 +11,6 @@ import { SYNC_BYTES } from "../snapshots/snapshot-context.ts";
 import type { FileStorageOptions, FileStorageTuning } from "../storage-options.ts";
 import { nodeClock } from "./node-clock.ts";
 import { nodeFileSystem } from "./node-file-system.ts";
-import { nodeSha256 } from "./node-sha256.ts";
 import { OwnedDirectory } from "./owned-directory.ts";
 
 /** Options for `nodeFileStorage` and `openFileStorage`. */
@@ -64,7 +62,7 @@ export function fillEmptyDataDirectory(
 
 /** Opens a directory for scratch pages. See `ScratchPages.open`. */
 export function openScratchPages(directory: string): Promise<ScratchPages> {
-  const context = { fileSystem: nodeFileSystem, crc32, syncBytes: SYNC_BYTES };
+  const context = { fileSystem: nodeFileSystem, syncBytes: SYNC_BYTES };
   return ScratchPages.open({ ...context, directory: path.resolve(directory) });
 }
 
@@ -74,8 +72,6 @@ function storageOptions(directory: string, options: NodeFileStorageOptions): Fil
     directory: path.resolve(directory),
     fileSystem: options.fileSystem ?? new OwnedDirectory(directory).fileSystem,
     clock: options.clock ?? nodeClock,
-    crc32,
-    sha256: nodeSha256,
     randomBytes,
   };
 }

@@ -11,8 +11,8 @@ export async function withRecordedDamage<T>(
   directory: string,
   use: (encoded: string, pages: PageSource) => T,
 ): Promise<T | undefined> {
-  const identity = await readIdentity(fileSystem, directory, crc32);
-  const context = { directory, fileSystem, crc32, beganAlone: true, onNotice: () => undefined };
+  const identity = await readIdentity(fileSystem, directory);
+  const context = { directory, fileSystem, beganAlone: true, onNotice: () => undefined };
   const marks = identity && (await readMarks({ ...context, instanceId: identity.instanceId }));
   if (marks?.damage === undefined) return undefined;
   const reader = new PageReader({

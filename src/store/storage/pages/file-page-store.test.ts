@@ -3,7 +3,6 @@ import { describe, expect, it, vi } from "vitest";
 import type { LogId } from "../../../base/ids.ts";
 import type { PageStore } from "../../../raft/ports/page-store.ts";
 import { FileStorage } from "../file-storage.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
 import { correctBit } from "../repair/correct-bit.ts";
 import { CrashPoint } from "../testing/crash-points.ts";
 import type { DiskOperation } from "../testing/disk-operation.ts";
@@ -19,7 +18,6 @@ const newDisk = (seed = 1) => new SimulatedDisk({ random: seededRandom(seed) });
 const contextOf = ({ fileSystem }: SimulatedDisk) => ({
   directory,
   fileSystem,
-  crc32,
   syncBytes: 100,
 });
 const open = (disk: SimulatedDisk) =>
@@ -150,7 +148,7 @@ describe("a root", () => {
         offset === bit >> 3 ? byte ^ (1 << (bit % 8)) : byte,
       );
       const two = one.map((byte, offset) => (offset === 0 ? byte ^ 1 : byte));
-      const results = [one, two].map((bytes) => correctBit(bytes, crc32(root), crc32));
+      const results = [one, two].map((bytes) => correctBit(bytes, crc32(root)));
       expect([results, one]).toEqual([[true, false], root]);
     }
   });
@@ -204,7 +202,7 @@ describe("the copy of a root", () => {
 
 describe("a start with checkpoints that are ahead of the log", () => {
   function start({ fileSystem }: SimulatedDisk) {
-    const tools = { crc32, sha256: nodeSha256, randomBytes: randomBytesOf(seededRandom(1)) };
+    const tools = { randomBytes: randomBytesOf(seededRandom(1)) };
     const options = {
       directory: "/data",
       fileSystem,

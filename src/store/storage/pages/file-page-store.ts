@@ -1,10 +1,10 @@
+import { crc32 } from "node:zlib";
 import { errnoOf } from "../../../base/errno.ts";
 import { EngineError } from "../../../base/errors.ts";
 import type { LogId } from "../../../base/ids.ts";
 import { invariant } from "../../../base/invariant.ts";
 import type { PageFileWriter, PageStore } from "../../../raft/ports/page-store.ts";
 import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
-import type { Crc32 } from "../crc32.ts";
 import { findWrongKinds } from "../directory/file-kinds.ts";
 import { replaceSmallFile } from "../small-file.ts";
 import { isMissing, naming } from "../storage-errors.ts";
@@ -30,7 +30,7 @@ export interface PageStoreSetup {
 
 /** Stores checkpoints in a directory. See `page-names.ts` for the files and for crashes. */
 export class FilePageStore implements PageStore {
-  readonly crc32: Crc32;
+  readonly crc32 = crc32;
   /** The files that the directory had when it was opened. */
   readonly listing: PageListing;
   readonly #context: PageContext;
@@ -58,7 +58,6 @@ export class FilePageStore implements PageStore {
   #isClosed = false;
 
   constructor(setup: PageStoreSetup, listing: PageListing, found: FoundCheckpoint | undefined) {
-    this.crc32 = setup.context.crc32;
     this.listing = listing;
     this.#context = setup.context;
     this.#reader = new PageReader(setup.context);
@@ -201,8 +200,8 @@ export class FilePageStore implements PageStore {
     const file = writer?.file ?? this.#fresh!;
     const offset = sizes.get(file) ?? 0;
     sizes.set(file, offset + rootBytes(sizes.size + (writer ? 1 : 0), content) + FOOTER_BYTES);
-    const root = encodeRoot(sizes, content, this.crc32);
-    const bytes = encodeRootCopy(root, lastIncluded, this.crc32);
+    const root = encodeRoot(sizes, content);
+    const bytes = encodeRootCopy(root, lastIncluded);
     try {
       if (writer === undefined) {
         this.#files.set(file, offset + bytes.length);

@@ -51,7 +51,7 @@ export async function readRoot(
   name: RootName,
   correct?: (bytes: Uint8Array) => void,
 ): Promise<FoundCheckpoint> {
-  const { directory, fileSystem, crc32 } = context;
+  const { directory, fileSystem } = context;
   const path = `${directory}/${rootName(name)}`;
   return await naming("reading", path, async () => {
     const status = await fileSystem.stat(path);
@@ -60,7 +60,7 @@ export async function readRoot(
     try {
       const bytes = await readFully(file, 0, status?.bytes ?? 0);
       correct?.(bytes);
-      const root = decodeRoot(path, bytes, crc32);
+      const root = decodeRoot(path, bytes);
       return { number: name.number, lastIncluded: name.lastIncluded, ...root };
     } finally {
       await file.close();

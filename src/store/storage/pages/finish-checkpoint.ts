@@ -41,8 +41,8 @@ function reaches({ base, last, termRuns }: LogStore["recovered"], { index, term 
 
 /** Durably writes a root file. */
 export function writeRoot(context: PageContext, root: FoundCheckpoint): Promise<void> {
-  const { directory, fileSystem, crc32 } = context;
-  const [name, bytes] = [rootName(root), encodeRoot(root.files, [root.content], crc32)];
+  const { directory, fileSystem } = context;
+  const [name, bytes] = [rootName(root), encodeRoot(root.files, [root.content])];
   return writingPages(`${directory}/${name}`, () => {
     return replaceSmallFile(fileSystem, directory, name, bytes);
   });

@@ -1,5 +1,5 @@
+import { crc32 } from "node:zlib";
 import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
-import type { Crc32 } from "../crc32.ts";
 import { readFully } from "../snapshots/read-pieces.ts";
 import { naming } from "../storage-errors.ts";
 import type { FoundCheckpoint } from "./find-checkpoint.ts";
@@ -19,7 +19,7 @@ export const FOOTER_BYTES = 28;
 /** "ROOT" in ASCII. */
 const MAGIC = 0x544f_4f52;
 
-export function encodeRootCopy(root: Uint8Array, { term, index }: LogId, crc32: Crc32): Uint8Array {
+export function encodeRootCopy(root: Uint8Array, { term, index }: LogId): Uint8Array {
   const bytes = new Uint8Array(root.length + FOOTER_BYTES);
   bytes.set(root);
   const footer = new DataView(bytes.buffer, root.length);
@@ -33,7 +33,7 @@ export function encodeRootCopy(root: Uint8Array, { term, index }: LogId, crc32: 
 
 /** Reads the root at the end of a page file. Resolves to `undefined` if there is no intact one. */
 export function readRootCopy(
-  { directory, fileSystem, crc32 }: PageContext,
+  { directory, fileSystem }: PageContext,
   number: number,
 ): Promise<FoundCheckpoint | undefined> {
   const path = `${directory}/${pagesName(number)}`;
@@ -48,7 +48,7 @@ export function readRootCopy(
       if (footer.getUint32(20, true) !== MAGIC || length > status.bytes) return undefined;
       const bytes = await readFully(file, status.bytes - length, length);
       if (footer.getUint32(24, true) !== crc32(bytes.subarray(0, -4))) return undefined;
-      const root = decodeRoot(path, bytes.subarray(0, -FOOTER_BYTES), crc32);
+      const root = decodeRoot(path, bytes.subarray(0, -FOOTER_BYTES));
       // A file that was renamed, or cut short after a value that is itself a page file.
       if (root.files.get(number) !== status.bytes) return undefined;
       const term = Number(footer.getBigUint64(0, true)) as Term;

@@ -1,6 +1,6 @@
+import { crc32 } from "node:zlib";
 import type { LogId } from "../../../base/ids.ts";
 import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
-import type { Crc32 } from "../crc32.ts";
 import { pathDamage } from "../directory/file-kinds.ts";
 
 /**
@@ -21,11 +21,7 @@ export function rootBytes(files: number, content: readonly Uint8Array[]): number
   return content.reduce((sum, piece) => sum + piece.length, headBytes + files * entryBytes);
 }
 
-export function encodeRoot(
-  files: RootFile["files"],
-  content: readonly Uint8Array[],
-  crc32: Crc32,
-): Uint8Array {
+export function encodeRoot(files: RootFile["files"], content: readonly Uint8Array[]): Uint8Array {
   const bytes = new Uint8Array(rootBytes(files.size, content));
   const view = new DataView(bytes.buffer);
   view.setUint32(4, files.size, true);
@@ -44,7 +40,7 @@ export function encodeRoot(
 }
 
 /** @throws FileDamage */
-export function decodeRoot(path: string, bytes: Uint8Array, crc32: Crc32): RootFile {
+export function decodeRoot(path: string, bytes: Uint8Array): RootFile {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < headBytes || view.getUint32(0, true) !== crc32(bytes.subarray(4))) {
     throw pathDamage(path, "its checksum does not match");

@@ -1,4 +1,4 @@
-import type { Crc32 } from "../crc32.ts";
+import { crc32 } from "node:zlib";
 
 /** Up to this length, no two flipped bits change a CRC-32 in the way that one does. */
 const bytesMax = 11_450;
@@ -9,7 +9,7 @@ const polynomial = 0xedb8_8320;
  * there is one. Random damage to 4 KiB passes for a flipped bit once in 130,000 times. So use this
  * only for pointers, whose targets have checksums of their own, and never for keys and values.
  */
-export function correctBit(bytes: Uint8Array, expected: number, crc32: Crc32): boolean {
+export function correctBit(bytes: Uint8Array, expected: number): boolean {
   if (bytes.length > bytesMax) return false;
   const difference = crc32(bytes) ^ expected;
   let effect = 1;

@@ -1,5 +1,5 @@
+import { crc32 } from "node:zlib";
 import type { PageSource } from "../../../raft/ports/page-store.ts";
-import type { Crc32 } from "../crc32.ts";
 import { type FoundCheckpoint, type PageListing, readRoot } from "../pages/find-checkpoint.ts";
 import { writeRoot } from "../pages/finish-checkpoint.ts";
 import type { PageContext } from "../pages/page-context.ts";
@@ -14,7 +14,7 @@ import { collecting } from "./survey-root.ts";
 
 /** Read access to all page files and roots of a directory, whichever checkpoint they belong to. */
 export class StoredPages implements PageSource {
-  readonly crc32: Crc32;
+  readonly crc32 = crc32;
   /** The sizes of the regular page files, by number. */
   readonly sizes = new Map<number, number>();
   readonly #roots = new Map<number, RootName>();
@@ -25,7 +25,6 @@ export class StoredPages implements PageSource {
   #highestNumber = 0;
 
   constructor(context: PageContext) {
-    this.crc32 = context.crc32;
     this.#context = context;
     this.#reader = new PageReader(context);
   }
@@ -51,7 +50,7 @@ export class StoredPages implements PageSource {
   async rootIn(number: number): Promise<FoundCheckpoint | undefined> {
     const name = this.#roots.get(number);
     if (name === undefined) return await readRootCopy(this.#context, number);
-    const correct = (bytes: Uint8Array): void => correctRoot(bytes, this.crc32);
+    const correct = (bytes: Uint8Array): void => correctRoot(bytes);
     return await collecting([], () => readRoot(this.#context, name, correct));
   }
 
@@ -105,11 +104,11 @@ export class StoredPages implements PageSource {
 }
 
 /** Undoes one flipped bit in a root, which may be in its checksum. Not every root has a copy. */
-function correctRoot(bytes: Uint8Array, crc32: Crc32): void {
+function correctRoot(bytes: Uint8Array): void {
   if (bytes.length < 4) return;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const [stored, actual] = [view.getUint32(0, true), crc32(bytes.subarray(4))];
   const difference = stored ^ actual;
   if ((difference & (difference - 1)) === 0) view.setUint32(0, actual, true);
-  else correctBit(bytes.subarray(4), stored, crc32);
+  else correctBit(bytes.subarray(4), stored);
 }

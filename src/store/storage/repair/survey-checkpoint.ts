@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import type { LogId } from "../../../base/ids.ts";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import { findWrongKinds, wrongKind } from "../directory/file-kinds.ts";
@@ -76,11 +77,11 @@ export async function surveyCheckpoint(
       readRoot(context, name),
     ));
   const others: SurveyedCheckpoint[] = [];
-  const seen = new Set([checkpoint?.root && context.crc32(checkpoint.root.content)]);
+  const seen = new Set([checkpoint?.root && crc32(checkpoint.root.content)]);
   for (const number of stored.numbers) {
     const root = others.length < othersMax ? await stored.rootIn(number) : undefined;
-    if (root === undefined || seen.has(context.crc32(root.content))) continue;
-    seen.add(context.crc32(root.content));
+    if (root === undefined || seen.has(crc32(root.content))) continue;
+    seen.add(crc32(root.content));
     others.unshift(await survey(stored.pathOf(number), root.lastIncluded, async () => root));
   }
   const isReported = ({ path }: FileDamage) => checkpoint?.damages.some((one) => one.path === path);

@@ -66,7 +66,7 @@ export async function surveyLog(
       if (!("ordinal" in parsed) || parsed.kind !== kind || !isFile) continue;
       files.push(await openSegment(context, parsed.ordinal, "read", name));
     }
-    const cuts = await extendShortFiles(context, files);
+    const cuts = await extendShortFiles(files);
     const found = await new LogSurveyor(context, files, checkBatch).run();
     return withCuts({ ...found, wrongKinds, files }, cuts);
   } catch (error) {
@@ -76,10 +76,10 @@ export async function surveyLog(
 }
 
 /** Gives the files that were cut short their old size, so that the batches before the cut count. */
-async function extendShortFiles(context: LogContext, files: HeldSegment[]): Promise<FileDamage[]> {
+async function extendShortFiles(files: HeldSegment[]): Promise<FileDamage[]> {
   const cuts: FileDamage[] = [];
   for (const [at, file] of files.entries()) {
-    const bytes = (await readHeadOfAnySize(context, file))?.record.segmentBytes ?? 0;
+    const bytes = (await readHeadOfAnySize(file))?.record.segmentBytes ?? 0;
     if (bytes <= file.bytes || bytes > segmentBytesMax) continue;
     cuts.push(dataCorruption(file.path, file.bytes, `it has ${file.bytes} bytes, not ${bytes}`));
     files[at] = { ...file, bytes };
@@ -204,7 +204,7 @@ class LogSurveyor {
       if (held.ordinal < ordinal || nonce === undefined) continue;
       const range = { from: held.ordinal === ordinal ? end : 0, to: held.bytes };
       const wanted = { nonce, sequence: 0 };
-      const found = await findLaterBatch(this.#reader(held), range, wanted, this.#context.crc32);
+      const found = await findLaterBatch(this.#reader(held), range, wanted);
       // A torn batch's header has the expected sequence number.
       if (found === undefined || found.header.sequence === nextSequence) continue;
       const what = `batch ${found.header.sequence} follows batch ${nextSequence! - 1}`;
@@ -258,17 +258,16 @@ class LogSurveyor {
   }
 
   async #validIn(file: number, start: number, nonce: Nonce): Promise<BatchPosition | undefined> {
-    const { crc32 } = this.#context;
     const held = this.#files[file]!;
     const reader = this.#reader(held);
     let sequence = this.#sequence;
     for (let from = start; ;) {
       const range = { from, to: held.bytes };
-      const found = await findLaterBatch(reader, range, { nonce, sequence }, crc32);
+      const found = await findLaterBatch(reader, range, { nonce, sequence });
       if (found === undefined) return undefined;
       const { offset, header } = found;
       sequence = header.sequence;
-      const batch = await readBatch(reader, offset, held.bytes, { nonce, sequence }, crc32);
+      const batch = await readBatch(reader, offset, held.bytes, { nonce, sequence });
       if (batch !== undefined) return { file, offset, header };
       from = offset + SECTOR_BYTES;
     }
@@ -290,7 +289,7 @@ class LogSurveyor {
     for (;;) {
       const sequence = newest?.header.sequence ?? this.#sequence;
       const wanted = { nonce: undefined, sequence };
-      const later = await findLaterBatch(reader, range, wanted, this.#context.crc32);
+      const later = await findLaterBatch(reader, range, wanted);
       if (later === undefined) return newest?.header.nonce;
       newest = later;
       range.from = later.offset;

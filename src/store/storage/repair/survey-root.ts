@@ -92,12 +92,8 @@ export async function collecting<T>(
   }
 }
 
-async function identityOf({
-  directory,
-  fileSystem,
-  crc32,
-}: ExchangeContext): Promise<IdentityFile> {
-  const identity = await readIdentityFile(fileSystem, directory, crc32);
+async function identityOf({ directory, fileSystem }: ExchangeContext): Promise<IdentityFile> {
+  const identity = await readIdentityFile(fileSystem, directory);
   if (identity !== undefined) return identity;
   throw pathDamage(`${directory}/${IDENTITY_NAME}`, "it is missing");
 }

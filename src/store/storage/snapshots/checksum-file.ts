@@ -1,5 +1,4 @@
 import type { LogId } from "../../../base/ids.ts";
-import { bytesOfHex, hexOf } from "../sha256.ts";
 import { readSmallFile, replaceSmallFile } from "../small-file.ts";
 import type { SnapshotContext } from "./snapshot-context.ts";
 import { snapshotCorruption } from "./snapshot-errors.ts";
@@ -26,7 +25,7 @@ export async function readChecksum(
   const text = new TextDecoder().decode(await readSmallFile(fileSystem, path, lineBytesMax));
   const match = /^([0-9a-f]{64}) /.exec(text);
   if (match !== null) {
-    const checksum = bytesOfHex(match[1]!);
+    const checksum = Uint8Array.fromHex(match[1]!);
     if (text === lineOf(lastIncluded, checksum)) return checksum;
   }
   throw snapshotCorruption(path, `it is not the SHA-256 of ${snapshotName(lastIncluded)}`);
@@ -34,7 +33,7 @@ export async function readChecksum(
 
 /** Formats a line as `sha256sum` does. */
 function lineOf(lastIncluded: LogId, checksum: Uint8Array): string {
-  return `${hexOf(checksum)}  ${snapshotName(lastIncluded)}\n`;
+  return `${checksum.toHex()}  ${snapshotName(lastIncluded)}\n`;
 }
 
 /** Longer than any valid line. */

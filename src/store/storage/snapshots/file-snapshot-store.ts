@@ -7,6 +7,7 @@ import type {
 } from "../../../raft/ports/snapshot-store.ts";
 import { SnapshotDecoder } from "../../../wire/codec/snapshot-decoder.ts";
 import { expectingKind } from "../directory/file-kinds.ts";
+import { Sha256 } from "../sha256.ts";
 import { naming } from "../storage-errors.ts";
 import { FileSnapshot } from "./file-snapshot.ts";
 import { FileSnapshotWriter, type WriterTarget } from "./file-snapshot-writer.ts";
@@ -46,7 +47,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   /** @internal */
   get newHash(): SnapshotStore["newHash"] {
-    return this.#context.sha256;
+    return () => new Sha256();
   }
 
   get newest(): SnapshotLabel | undefined {
@@ -59,13 +60,13 @@ export class FileSnapshotStore implements SnapshotStore {
 
   async create(lastIncluded: LogId): Promise<SnapshotWriter> {
     this.#checkOpen();
-    const { directory, fileSystem, sha256 } = this.#context;
+    const { directory, fileSystem } = this.#context;
     const path = `${directory}/${temporaryName(lastIncluded, ++this.#attempts)}`;
     const file = await naming("writing", path, () =>
       this.#catalog.withSpace(() => fileSystem.open(path, { access: "create", durable: false })),
     );
     const received = undefined;
-    return this.#writer({ path, file, lastIncluded, bytes: 0, hash: sha256(), received });
+    return this.#writer({ path, file, lastIncluded, bytes: 0, hash: new Sha256(), received });
   }
 
   async removeDisplaced(): Promise<void> {
@@ -93,7 +94,7 @@ export class FileSnapshotStore implements SnapshotStore {
 
   async open(lastIncluded: LogId): Promise<SnapshotFile> {
     this.#checkOpen();
-    const { directory, fileSystem, sha256 } = this.#context;
+    const { directory, fileSystem } = this.#context;
     const label = this.#catalog.find(lastIncluded);
     if (label === undefined) throw notRetained(lastIncluded, directory);
     const path = `${directory}/${snapshotName(lastIncluded)}`;
@@ -106,7 +107,7 @@ export class FileSnapshotStore implements SnapshotStore {
         this.#files.delete(snapshot);
         return this.#catalog.release(label);
       };
-      const snapshot = new FileSnapshot({ label, path, file, sha256, onClose });
+      const snapshot = new FileSnapshot({ label, path, file, onClose });
       this.#files.add(snapshot);
       return snapshot;
     } catch (error) {

@@ -3,7 +3,7 @@ import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
 import type { FileHandle } from "../file-system.ts";
 import { SerialQueue } from "../serial-queue.ts";
-import { type Sha256, sameBytes } from "../sha256.ts";
+import type { Sha256 } from "../sha256.ts";
 import { isNoSpace, naming } from "../storage-errors.ts";
 import { writeMark } from "./partial-mark.ts";
 import { removeFile, type SnapshotCatalog } from "./snapshot-catalog.ts";
@@ -145,7 +145,7 @@ export class FileSnapshotWriter implements SnapshotWriter {
       const what = `it has ${this.#bytes} bytes, expected ${label.bytes}`;
       throw transferCorruption(this.#target.path, what);
     }
-    if (sameBytes(checksum, label.checksum)) return;
+    if (Buffer.compare(checksum, label.checksum) === 0) return;
     throw transferCorruption(
       this.#target.path,
       "its SHA-256 does not match the announced checksum",

@@ -2,7 +2,7 @@ import { EngineError } from "../../../base/errors.ts";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotFile } from "../../../raft/ports/snapshot-store.ts";
 import type { FileHandle } from "../file-system.ts";
-import { type NewSha256, sameBytes } from "../sha256.ts";
+import { Sha256 } from "../sha256.ts";
 import { naming } from "../storage-errors.ts";
 import { readFully, readPieces } from "./read-pieces.ts";
 import { snapshotCorruption } from "./snapshot-errors.ts";
@@ -12,7 +12,6 @@ export class FileSnapshot implements SnapshotFile {
   readonly label: SnapshotLabel;
   readonly path: string;
   readonly #file: FileHandle;
-  readonly #sha256: NewSha256;
   readonly #onClose: () => Promise<void>;
   #closing: Promise<void> | undefined;
 
@@ -20,13 +19,11 @@ export class FileSnapshot implements SnapshotFile {
     readonly label: SnapshotLabel;
     readonly path: string;
     readonly file: FileHandle;
-    readonly sha256: NewSha256;
     readonly onClose: () => Promise<void>;
   }) {
     this.label = parts.label;
     this.path = parts.path;
     this.#file = parts.file;
-    this.#sha256 = parts.sha256;
     this.#onClose = parts.onClose;
   }
 
@@ -40,7 +37,7 @@ export class FileSnapshot implements SnapshotFile {
 
   async *pieces(pieceBytes: number): AsyncGenerator<Uint8Array, void, undefined> {
     this.#checkOpen();
-    const hash = this.#sha256();
+    const hash = new Sha256();
     let bytes = 0;
     const pieces = readPieces(this.#file, this.label.bytes, pieceBytes);
     for (;;) {
@@ -51,7 +48,7 @@ export class FileSnapshot implements SnapshotFile {
       yield next.value;
     }
     if (bytes < this.label.bytes) throw this.#cutShort(bytes);
-    if (sameBytes(hash.digest(), this.label.checksum)) return;
+    if (Buffer.compare(hash.digest(), this.label.checksum) === 0) return;
     throw snapshotCorruption(this.path, "its SHA-256 does not match its checksum file");
   }
 

@@ -1,6 +1,6 @@
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { FileHandle } from "../file-system.ts";
-import { type Sha256, sameBytes } from "../sha256.ts";
+import { Sha256 } from "../sha256.ts";
 import { readMark } from "./partial-mark.ts";
 import { readPieces } from "./read-pieces.ts";
 import { PIECE_BYTES, type SnapshotContext } from "./snapshot-context.ts";
@@ -38,7 +38,7 @@ export async function openPartial(
   return opening(file, async () => {
     const mark = await fileSystem.open(markPath, { access: "create", durable: true });
     await opening(mark, () => fileSystem.syncDirectory(directory));
-    return { path, file, bytes: 0, hash: context.sha256(), markPath, mark };
+    return { path, file, bytes: 0, hash: new Sha256(), markPath, mark };
   });
 }
 
@@ -49,19 +49,19 @@ async function resume(
   path: string,
   markPath: string,
 ): Promise<Pick<PartialFile, "file" | "bytes" | "hash"> | undefined> {
-  const { fileSystem, sha256 } = context;
+  const { fileSystem } = context;
   if ((await fileSystem.stat(path)) === undefined) return undefined;
   const mark = await readMark(fileSystem, markPath);
   if (mark === undefined || mark.bytes > label.bytes) return undefined;
   const file = await fileSystem.open(path, { access: "readWrite", durable: false });
   return opening(file, async () => {
-    const hash = sha256();
+    const hash = new Sha256();
     let bytes = 0;
     for await (const piece of readPieces(file, mark.bytes, PIECE_BYTES)) {
       hash.update(piece);
       bytes += piece.length;
     }
-    if (bytes === mark.bytes && sameBytes(hash.digest(), mark.checksum)) {
+    if (bytes === mark.bytes && Buffer.compare(hash.digest(), mark.checksum) === 0) {
       return { file, bytes, hash };
     }
     await file.close();

@@ -1,5 +1,4 @@
 import type { FileHandle, FileSystem } from "../file-system.ts";
-import { bytesOfHex, hexOf } from "../sha256.ts";
 import { readSmallFile } from "../small-file.ts";
 
 /**
@@ -16,7 +15,7 @@ export interface PartialMark {
 
 /** Writes a mark. `file` must be open for durable writes. */
 export async function writeMark(file: FileHandle, mark: PartialMark): Promise<void> {
-  const line = `${String(mark.bytes).padStart(16, "0")} ${hexOf(mark.checksum)}\n`;
+  const line = `${String(mark.bytes).padStart(16, "0")} ${mark.checksum.toHex()}\n`;
   const bytes = new TextEncoder().encode(line);
   await file.write(bytes, 0, bytes.length, 0);
 }
@@ -30,7 +29,7 @@ export async function readMark(
   const text = new TextDecoder().decode(await readSmallFile(fileSystem, path, markBytesMax));
   const match = /^(\d{16}) ([0-9a-f]{64})\n$/.exec(text);
   if (match === null) return undefined;
-  return { bytes: Number(match[1]), checksum: bytesOfHex(match[2]!) };
+  return { bytes: Number(match[1]), checksum: Uint8Array.fromHex(match[2]!) };
 }
 
 /** Longer than any valid mark. */

@@ -1,5 +1,4 @@
 import type { FileSystem } from "../file-system.ts";
-import type { NewSha256 } from "../sha256.ts";
 
 /**
  * Dependencies and settings shared by all parts of a snapshot store, with defaults already applied.
@@ -7,7 +6,6 @@ import type { NewSha256 } from "../sha256.ts";
 export interface SnapshotContext {
   readonly directory: string;
   readonly fileSystem: FileSystem;
-  readonly sha256: NewSha256;
   readonly snapshotsKept: number;
   /**
    * Bytes written between syncs. This bounds how much of a partial snapshot a crash can lose, and

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { SnapshotLabel } from "../../../raft/message.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
-import { sameBytes } from "../sha256.ts";
+import { Sha256 } from "../sha256.ts";
 import { crashEverywhere } from "../testing/crash-points.ts";
 import { commandEntries, entryText, hardStateOf, type LogSession } from "../testing/log-session.ts";
 import { contentIn, contentOf, createSnapshot, idAt } from "../testing/snapshot-content.ts";
@@ -18,13 +17,13 @@ async function checkContents(session: LogSession): Promise<readonly number[]> {
   const store = snapshotsOf(session);
   for (const { lastIncluded } of store.retained) {
     const expected = lastIncluded.index === 5 ? old : young;
-    expect(sameBytes(await contentIn(store, lastIncluded), expected)).toBe(true);
+    expect(Buffer.compare(await contentIn(store, lastIncluded), expected) === 0).toBe(true);
   }
   return store.retained.map(({ lastIncluded }) => lastIncluded.index);
 }
 
 function labelOf(content: Uint8Array, index: number, term: number): SnapshotLabel {
-  const hash = nodeSha256();
+  const hash = new Sha256();
   hash.update(content);
   return { lastIncluded: idAt(index, term), checksum: hash.digest(), bytes: content.length };
 }

@@ -1,8 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotStore } from "../../../raft/ports/snapshot-store.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
-import { hexOf, sameBytes } from "../sha256.ts";
+import { Sha256 } from "../sha256.ts";
 import { commandEntries, type LogSession } from "../testing/log-session.ts";
 import { SimulatedStorage } from "../testing/simulated-storage.ts";
 import { contentIn, contentOf, createSnapshot, idAt } from "../testing/snapshot-content.ts";
@@ -18,7 +17,7 @@ function storeOf(session: LogSession): SnapshotStore {
 }
 
 function hashOf(bytes: Uint8Array): Uint8Array {
-  const hash = nodeSha256();
+  const hash = new Sha256();
   hash.update(bytes);
   return hash.digest();
 }
@@ -42,8 +41,8 @@ describe("a snapshot on disk", () => {
     const storage = await withSnapshot(1);
     expect(namesIn(storage)).toEqual([name, `${name}.sha256`]);
     const text = new TextDecoder().decode(storage.disk.contentOf(`${path}.sha256`));
-    expect(text).toBe(`${hexOf(hashOf(content))}  ${name}\n`);
-    expect(sameBytes(storage.disk.contentOf(path), content)).toBe(true);
+    expect(text).toBe(`${hashOf(content).toHex()}  ${name}\n`);
+    expect(Buffer.compare(storage.disk.contentOf(path), content) === 0).toBe(true);
   });
 
   it("is rejected with an error that names the file if a byte is flipped", async () => {
@@ -139,7 +138,7 @@ describe("a snapshot on disk", () => {
       const target = (other: string): string => `${directory}/${other.replace("20.", "30.")}`;
       const { fileSystem } = storage.disk;
       await fileSystem.rename(`${directory}/${names[0]}`, target(names[0]!));
-      const line = `${hexOf(hashOf(content))}  ${name.replace("20.", "30.")}\n`;
+      const line = `${hashOf(content).toHex()}  ${name.replace("20.", "30.")}\n`;
       storage.disk.replace(`${directory}/${names[1]}`, new TextEncoder().encode(line));
       await fileSystem.rename(`${directory}/${names[1]}`, target(names[1]!));
       storage.disk.kill();

@@ -2,8 +2,7 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotStore, SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
-import { hexOf } from "../sha256.ts";
+import { Sha256 } from "../sha256.ts";
 import type { LogSession } from "../testing/log-session.ts";
 import { SimulatedStorage } from "../testing/simulated-storage.ts";
 import { contentIn, contentOf, idAt } from "../testing/snapshot-content.ts";
@@ -49,7 +48,7 @@ function contentAt(index: number): Uint8Array {
 }
 
 function labelAt(index: number): SnapshotLabel {
-  const hash = nodeSha256();
+  const hash = new Sha256();
   hash.update(contentAt(index));
   const { length } = contentAt(index);
   return { lastIncluded: idAt(index), checksum: hash.digest(), bytes: length };
@@ -222,7 +221,7 @@ class TwinRun {
     expect(found).toEqual(this.#complete);
     for (const index of found) {
       const content = await contentIn(this.#store, idAt(index));
-      expect(hexOf(content)).toBe(hexOf(contentAt(index)));
+      expect(content.toHex()).toBe(contentAt(index).toHex());
     }
   }
 }

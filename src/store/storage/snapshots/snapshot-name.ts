@@ -1,6 +1,5 @@
 import type { LogId, LogIndex, Term } from "../../../base/ids.ts";
 import type { SnapshotLabel } from "../../../raft/message.ts";
-import { bytesOfHex, hexOf } from "../sha256.ts";
 
 /**
  * File names in the `snapshots` directory. Terms and indexes have sixteen digits, so that names
@@ -33,7 +32,7 @@ export function checksumName(lastIncluded: LogId): string {
 
 export function partialName({ lastIncluded, checksum, bytes }: SnapshotLabel): string {
   const { term, index } = lastIncluded;
-  return `snapshot-${digits(term)}-${digits(index)}.${hexOf(checksum)}.${bytes}.partial`;
+  return `snapshot-${digits(term)}-${digits(index)}.${checksum.toHex()}.${bytes}.partial`;
 }
 
 export function markName(label: SnapshotLabel): string {
@@ -58,7 +57,11 @@ export function parseSnapshotName(name: string): SnapshotFileName {
   );
   if (partial === null) return { kind: "foreign" };
   const lastIncluded = logIdOf(partial[1]!, partial[2]!);
-  const label = { lastIncluded, checksum: bytesOfHex(partial[3]!), bytes: Number(partial[4]) };
+  const label = {
+    lastIncluded,
+    checksum: Uint8Array.fromHex(partial[3]!),
+    bytes: Number(partial[4]),
+  };
   return { kind: partial[5] === undefined ? "partial" : "mark", label };
 }
 

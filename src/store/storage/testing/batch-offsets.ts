@@ -1,4 +1,3 @@
-import { tableCrc32 } from "../crc32.ts";
 import { parseBatchHeader } from "../format/batch-header.ts";
 import { BATCH_HEADER_BYTES, SECTOR_BYTES } from "../format/log-format.ts";
 import { getSegmentRecord } from "../format/records.ts";
@@ -10,13 +9,13 @@ import { getSegmentRecord } from "../format/records.ts";
  */
 export function batchOffsets(content: Uint8Array, ordinal?: number): number[] {
   const offsets: number[] = [];
-  const first = parseBatchHeader(content, 0, tableCrc32);
+  const first = parseBatchHeader(content, 0);
   if (ordinal !== undefined) {
     if (first?.kind !== "segment") return offsets;
     if (getSegmentRecord(content, BATCH_HEADER_BYTES).ordinal !== ordinal) return offsets;
   }
   for (let at = 0; at < content.length; at += SECTOR_BYTES) {
-    const header = parseBatchHeader(content, at, tableCrc32);
+    const header = parseBatchHeader(content, at);
     if (header === undefined) continue;
     if (ordinal === undefined || header.nonce === first?.nonce) offsets.push(at);
   }

@@ -2,7 +2,6 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { SnapshotLabel } from "../../../raft/message.ts";
 import type { SnapshotStore, SnapshotWriter } from "../../../raft/ports/snapshot-store.ts";
 import type { OpenedStorage } from "../../../raft/ports/storage-engine.ts";
-import { sameBytes } from "../sha256.ts";
 import type { LogStoreFixture } from "./contract-tools.ts";
 import { openOptions } from "./log-session.ts";
 import { contentIn, contentOf, createSnapshot, idAt } from "./snapshot-content.ts";
@@ -313,7 +312,9 @@ async function expectContent(
 ): Promise<void> {
   const found = await contentIn(store, label.lastIncluded);
   // Compare to a boolean, because Vitest is slow on byte arrays.
-  expect(sameBytes(found, content), `${found.length} of ${content.length} bytes`).toBe(true);
+  expect(Buffer.compare(found, content) === 0, `${found.length} of ${content.length} bytes`).toBe(
+    true,
+  );
 }
 
 function withByte(bytes: Uint8Array, at: number, change: number): Uint8Array {

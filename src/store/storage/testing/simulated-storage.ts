@@ -1,7 +1,5 @@
 import type { OpenStorageOptions } from "../../../raft/ports/storage-engine.ts";
-import { tableCrc32 } from "../crc32.ts";
 import { FileStorage } from "../file-storage.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
 import type { FileStorageOptions, FileStorageTuning } from "../storage-options.ts";
 import { LogSession, openOptions } from "./log-session.ts";
 import { ManualClock } from "./manual-clock.ts";
@@ -49,8 +47,6 @@ export class SimulatedStorage {
       directory: "/data",
       fileSystem: this.disk.fileSystem,
       clock: this.clock,
-      crc32: tableCrc32,
-      sha256: nodeSha256,
       randomBytes: this.#randomBytes,
     };
   }

@@ -2,11 +2,9 @@ import * as fs from "node:fs/promises";
 import * as os from "node:os";
 import * as path from "node:path";
 import { describe } from "vitest";
-import { tableCrc32 } from "../crc32.ts";
 import { FileStorage } from "../file-storage.ts";
 import { MemoryStorage } from "../memory/memory-storage.ts";
 import { nodeClock } from "../node/node-clock.ts";
-import { nodeSha256 } from "../node/node-sha256.ts";
 import { nodeFileStorage } from "../node/open-file-storage.ts";
 import type { LogStoreFixture } from "./contract-tools.ts";
 import { describeLogStore } from "./describe-log-store.ts";
@@ -45,8 +43,6 @@ async function simulatedDisk(crash: (disk: SimulatedDisk) => void): Promise<LogS
         directory: "/data",
         fileSystem: disk.fileSystem,
         clock,
-        crc32: tableCrc32,
-        sha256: nodeSha256,
         randomBytes: randomBytesOf(random),
       }),
     crash: () => crash(disk),

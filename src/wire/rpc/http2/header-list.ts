@@ -36,13 +36,10 @@ export class HeaderList implements ReceivedHeaders {
     for (const field of this.#fields) {
       if (field.name !== name) continue;
       values ??= [];
-      if (name.endsWith("-bin")) values.push(...field.value.split(",").map(bytesOf));
+      if (name.endsWith("-bin"))
+        values.push(...field.value.split(",").map((one) => Buffer.from(one, "base64")));
       else values.push(field.value);
     }
     return values ?? none;
   }
-}
-
-function bytesOf(base64: string): Uint8Array {
-  return Buffer.from(base64, "base64");
 }

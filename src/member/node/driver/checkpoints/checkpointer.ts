@@ -7,7 +7,6 @@ import {
   PageFailure,
 } from "../../../../raft/ports/page-store.ts";
 import { Cooldown } from "../snapshots/cooldown.ts";
-import { Deferred } from "../snapshots/deferred.ts";
 import type { LogBudget } from "../snapshots/log-budget.ts";
 import { Pacer } from "../snapshots/pacer.ts";
 import {
@@ -73,7 +72,7 @@ export class Checkpointer {
   #hasLoosePages = false;
   #wantsConversion = false;
   #mayHaveGarbage = true;
-  #callers: Deferred<void> | undefined;
+  #callers: PromiseWithResolvers<void> | undefined;
   #cleaning: CleaningPass | undefined;
   /** The effort for which no file was worth cleaning, since the last flush. */
   #cleanFor: CleaningEffort | undefined;
@@ -187,7 +186,7 @@ export class Checkpointer {
   /** Resolves once a checkpoint of everything applied so far is durable. */
   save(): Promise<void> {
     if (this.#isClosed) return Promise.reject(closing());
-    this.#callers ??= new Deferred();
+    this.#callers ??= Promise.withResolvers();
     const { promise } = this.#callers;
     // The caller may be in the middle of a slice.
     this.#setup.clock.defer(() => this.check());

@@ -125,7 +125,7 @@ export function encodeSystemCommand(command: SystemCommand): Uint8Array {
 function messageOf(command: SystemCommand) {
   switch (command.kind) {
     case "registerInstance": {
-      const value = { nodeId: command.nodeId, instanceId: fromHex(command.instanceId) };
+      const value = { nodeId: command.nodeId, instanceId: Uint8Array.fromHex(command.instanceId) };
       return { case: "registerInstance", value } as const;
     }
     case "raiseLevel": {
@@ -136,7 +136,13 @@ function messageOf(command: SystemCommand) {
     }
     case "placeMember": {
       const { nodeId, address, zone, profile = "" } = command;
-      const value = { nodeId, address, zone, profile, instanceId: fromHex(command.instanceId) };
+      const value = {
+        nodeId,
+        address,
+        zone,
+        profile,
+        instanceId: Uint8Array.fromHex(command.instanceId),
+      };
       return { case: "placeMember", value } as const;
     }
     case "reserveId": {
@@ -181,7 +187,7 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
   const { command } = fromBinary(system.SystemCommandSchema, bytes);
   if (command.case === "registerInstance" && command.value.instanceId.length === instanceBytes) {
     const { value } = command;
-    const instanceId = toHex(value.instanceId);
+    const instanceId = value.instanceId.toHex();
     return { kind: "registerInstance", nodeId: nodeId(value.nodeId), instanceId };
   }
   if (command.case === "raiseLevel") {
@@ -201,7 +207,7 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
     return {
       kind: "placeMember",
       nodeId: nodeId(id),
-      instanceId: toHex(instanceId),
+      instanceId: instanceId.toHex(),
       ...placeOf(address, zone, profile),
     };
   }
@@ -217,13 +223,3 @@ function knownCommand(bytes: Uint8Array): SystemCommand | undefined {
 }
 
 const instanceBytes = 16;
-
-/** Encodes a 16-byte instance ID as 32 hexadecimal digits. */
-export function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
-}
-
-/** The inverse of `toHex`. */
-export function fromHex(text: string): Uint8Array {
-  return Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
-}

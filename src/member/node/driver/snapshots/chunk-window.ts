@@ -20,7 +20,3 @@ export function isWellFormed(message: InstallSnapshot): boolean {
   }
   return true;
 }
-
-export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && a.every((byte, at) => byte === b[at]);
-}

@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import { isResourceShortage } from "../../../../base/errno.ts";
 import { EngineError, isEngineError } from "../../../../base/errors.ts";
 import type { NodeId, Term } from "../../../../base/ids.ts";
@@ -7,14 +8,13 @@ import type { SnapshotStore, SnapshotWriter } from "../../../../raft/ports/snaps
 import type { StateRestoration } from "../../../../raft/ports/state-machine.ts";
 import type { Spiller } from "../checkpoints/flush-pages.ts";
 import type { Counters } from "../metrics/metrics.ts";
-import { chunkCount, equalBytes } from "./chunk-window.ts";
+import { chunkCount } from "./chunk-window.ts";
 import { type ReceiveProgressSetup, receiveProgress } from "./receive-progress.ts";
 import { loadSnapshot } from "./state-loader.ts";
 import { checkSpaceToReceive, type TransferDisk } from "./transfer-space.ts";
 
 export interface IncomingSnapshotSetup extends ReceiveProgressSetup, TransferDisk {
   readonly snapshots: SnapshotStore;
-  readonly crc32: (data: Uint8Array) => number;
   readonly counters: Counters;
   /** Starts building a replacement state. */
   readonly restore: () => StateRestoration;
@@ -88,7 +88,7 @@ export class IncomingSnapshot {
     const { label } = this;
     if (lastIncluded.index !== label.lastIncluded.index) return false;
     if (lastIncluded.term !== label.lastIncluded.term || bytes !== label.bytes) return false;
-    return equalBytes(checksum, label.checksum);
+    return Buffer.compare(checksum, label.checksum) === 0;
   }
 
   offer(from: NodeId, message: InstallSnapshot): void {
@@ -155,12 +155,12 @@ export class IncomingSnapshot {
     const heldBytes = writer?.bytes ?? this.label.bytes;
     checkSpaceToReceive(this.#setup, this.label, heldBytes);
     this.#report("received", heldBytes);
-    for (const { sequence, crc32, data } of writer === undefined ? [] : message.chunks) {
+    for (const { sequence, crc32: checksum, data } of writer === undefined ? [] : message.chunks) {
       const held = writer?.bytes ?? 0;
       const at = sequence * chunkBytes;
       if (at + data.length <= held) continue;
       if (at > held) break;
-      if (this.#setup.crc32(data) !== crc32) {
+      if (crc32(data) !== checksum) {
         counters.snapshotChunksDamaged += 1;
         break;
       }

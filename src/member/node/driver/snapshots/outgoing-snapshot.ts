@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import type { LogId, NodeId, Term } from "../../../../base/ids.ts";
 import type { Clock, Timer } from "../../../../base/ports/clock.ts";
 import type { Logger } from "../../../../base/ports/logger.ts";
@@ -19,7 +20,6 @@ export interface OutgoingSnapshotSetup {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;
-  readonly crc32: (data: Uint8Array) => number;
   readonly options: DriverOptions;
   readonly logger: Logger;
   readonly counters: Counters;
@@ -172,7 +172,7 @@ export class OutgoingSnapshot {
   }
 
   #chunksOf(data: Uint8Array, from: number): SnapshotChunk[] {
-    const { options, crc32, counters } = this.#setup;
+    const { options, counters } = this.#setup;
     const chunks: SnapshotChunk[] = [];
     for (let at = 0; at < data.length; at += options.snapshotChunkBytes) {
       const part = data.subarray(at, at + options.snapshotChunkBytes);

@@ -10,7 +10,6 @@ import type { AppliedConfiguration } from "../membership/applied-configuration.t
 import type { Counters } from "../metrics/metrics.ts";
 import type { DriverObserver } from "../observer.ts";
 import { Cooldown } from "./cooldown.ts";
-import { Deferred } from "./deferred.ts";
 import { FrozenSnapshot } from "./frozen-snapshot.ts";
 import type { LogBudget } from "./log-budget.ts";
 import { Pacer } from "./pacer.ts";
@@ -48,7 +47,7 @@ export class SnapshotMaker {
   readonly #setup: SnapshotMakerSetup;
   readonly #backOff: Cooldown;
   /** Shared by the callers waiting for a snapshot whose state has not been captured yet. */
-  #callers: Deferred<SnapshotLabel> | undefined;
+  #callers: PromiseWithResolvers<SnapshotLabel> | undefined;
   #running: Promise<void> | undefined;
   /** Incremented when an installed snapshot makes the one in progress obsolete. */
   #epoch = 0;
@@ -83,7 +82,7 @@ export class SnapshotMaker {
    */
   save(): Promise<SnapshotLabel> {
     if (this.#closed) return Promise.reject(closing());
-    this.#callers ??= new Deferred();
+    this.#callers ??= Promise.withResolvers();
     const { promise } = this.#callers;
     if (this.#running === undefined) this.#start();
     return promise;

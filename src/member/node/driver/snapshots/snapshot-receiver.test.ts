@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { EngineError } from "../../../../base/errors.ts";
 import type { LogIndex, NodeId, RequestId, Term } from "../../../../base/ids.ts";
@@ -5,7 +6,6 @@ import { silentLogger } from "../../../../base/ports/logger.ts";
 import type { InputEvent } from "../../../../raft/effects.ts";
 import type { InstallSnapshot } from "../../../../raft/message.ts";
 import type { RaftNode } from "../../../../raft/raft-node.ts";
-import { tableCrc32 } from "../../../../store/storage/crc32.ts";
 import { Counters } from "../metrics/metrics.ts";
 import { ManualSnapshots } from "../testing/manual-snapshots.ts";
 import { VirtualClock } from "../testing/virtual-clock.ts";
@@ -33,7 +33,7 @@ function firstChunk(term: number, index: number): InstallSnapshot {
     },
     totalChunks: 3,
     chunkBytes: 100,
-    chunks: [{ sequence: 0, crc32: tableCrc32(data), data }],
+    chunks: [{ sequence: 0, crc32: crc32(data), data }],
   };
 }
 
@@ -47,7 +47,6 @@ function newReceiver() {
     node: node as unknown as RaftNode,
     snapshots,
     clock,
-    crc32: tableCrc32,
     logger: silentLogger,
     counters,
     restore: () => ({ add: () => undefined, finish: () => undefined }),

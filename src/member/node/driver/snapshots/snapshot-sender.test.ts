@@ -6,7 +6,6 @@ import type { InputEvent } from "../../../../raft/effects.ts";
 import type { Envelope } from "../../../../raft/message.ts";
 import type { ReplicationState } from "../../../../raft/progress/progress.ts";
 import type { RaftNode } from "../../../../raft/raft-node.ts";
-import { tableCrc32 } from "../../../../store/storage/crc32.ts";
 import { Counters } from "../metrics/metrics.ts";
 import { DRIVER_DEFAULTS } from "../options.ts";
 import { ManualSnapshots } from "../testing/manual-snapshots.ts";
@@ -43,7 +42,6 @@ function senderWith(options: Partial<typeof DRIVER_DEFAULTS> = {}) {
     },
     clock,
     random: { next: () => 0 },
-    crc32: tableCrc32,
     options: { ...DRIVER_DEFAULTS, snapshotChunkBytes: 1_000, ...options },
     logger: silentLogger,
     counters,

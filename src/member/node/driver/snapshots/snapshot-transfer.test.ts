@@ -1,8 +1,8 @@
+import { crc32 } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import type { NodeId } from "../../../../base/ids.ts";
 import type { MembershipChange } from "../../../../raft/entry.ts";
 import type { Message } from "../../../../raft/message.ts";
-import { tableCrc32 } from "../../../../store/storage/crc32.ts";
 import { text, utf8 } from "../testing/commands.ts";
 import { follow } from "../testing/outcome.ts";
 import { followerOf, SnapshotCluster } from "../testing/snapshot-cluster.ts";
@@ -271,7 +271,7 @@ function damaged(message: Message): Message {
 function forged(message: Message): Message {
   const changed = damaged(message);
   if (changed.kind !== "installSnapshot") return changed;
-  const chunks = changed.chunks.map((chunk) => ({ ...chunk, crc32: tableCrc32(chunk.data) }));
+  const chunks = changed.chunks.map((chunk) => ({ ...chunk, crc32: crc32(chunk.data) }));
   return { ...changed, chunks };
 }
 

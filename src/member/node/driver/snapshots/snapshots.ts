@@ -46,7 +46,6 @@ export interface SnapshotsSetup {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly random: Random;
-  readonly crc32: (data: Uint8Array) => number;
   readonly electionTimeoutMs: number;
   readonly options: ResolvedDriverOptions;
   readonly logger: Logger;

@@ -1,4 +1,3 @@
-import { crc32 } from "node:zlib";
 import { LOG_ORIGIN, type LogIndex, type NodeId } from "../../../../base/ids.ts";
 import type { Clock } from "../../../../base/ports/clock.ts";
 import type { Logger } from "../../../../base/ports/logger.ts";
@@ -88,7 +87,6 @@ export async function startKvNode(parts: KvNodeParts = {}): Promise<RunningKvNod
     openingCommand: parts.openingCommand,
     transport: parts.transport ?? new NullTransport(),
     clock: parts.driverClock ?? clock,
-    crc32,
     random: { next: () => parts.chance ?? 0.5 },
     raftOptions: resolveRaftOptions({}),
     options: { ...DRIVER_DEFAULTS, ...parts.options },

@@ -28,7 +28,6 @@ export interface DataChecksSetup {
   /** Exchanges reports with the member at an address. The monitor hears the response. */
   readonly ask: (address: string) => Promise<Greeting | undefined>;
   readonly onError: (error: unknown) => void;
-  readonly crc32: (data: Uint8Array) => number;
   readonly clock: Clock;
   readonly logger: Logger;
 }

@@ -34,7 +34,6 @@ function hash(isBusy: boolean) {
       resolve({ busyMs, blockMsMax, share: busyMs / nowMs });
     const hasher = new StateHasher({
       clock,
-      crc32: () => 0,
       lastApplied: () => applied,
       onHash,
       onError,

@@ -1,3 +1,4 @@
+import { crc32 } from "node:zlib";
 import type { LogIndex } from "../../../../base/ids.ts";
 import type { Clock } from "../../../../base/ports/clock.ts";
 import { countWork } from "../../../../base/work.ts";
@@ -16,7 +17,6 @@ export interface StateHash {
 
 export interface StateHasherSetup {
   readonly clock: Clock;
-  readonly crc32: (data: Uint8Array) => number;
   /** Advances while the node serves writes. */
   readonly lastApplied: () => LogIndex;
   /** Called with each finished hash, and the time that it kept the event loop busy. */
@@ -59,7 +59,7 @@ export class StateHasher {
   }
 
   async #hash(state: StateSnapshot): Promise<void> {
-    const { clock, crc32, lastApplied, onHash } = this.#setup;
+    const { clock, lastApplied, onHash } = this.#setup;
     const share = new FairShare(clock, lastApplied, () => 1);
     const digest = new Digest();
     let busyMs = 0;

@@ -143,10 +143,7 @@ export class Http2Port {
     for (const socket of this.#silent) socket.destroy();
     const clients = () => [...this.#connections.values()].filter((one) => !one.isOfMember);
     for (const connection of clients()) connection.announceDrain();
-    let resolve = (): void => undefined;
-    const drained = new Promise<void>((done) => {
-      resolve = done;
-    });
+    const { promise: drained, resolve } = Promise.withResolvers<void>();
     const limit = nodeClock.setTimer(timeoutMs, resolve);
     const pending = new Set(clients().filter(({ isDrained }) => !isDrained));
     const check = (done?: ServerConnection): void => {
