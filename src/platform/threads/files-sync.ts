@@ -5,7 +5,7 @@ import { dirname } from "node:path";
  * Node.js keeps the result of a thread's last `stat` in one shared array. While that result is a socket
  * or a named pipe, `realpathSync` stops following symbolic links (nodejs/node#51142). Under pnpm, the
  * application's next import would then load a package twice, or miss its dependencies. So these calls
- * overwrite such a result, and `npm run tidy` refuses their originals everywhere else.
+ * overwrite such a result, and `npm run verify` refuses their originals everywhere else.
  */
 
 function overwritingSocket(name: "statSync" | "lstatSync"): fs.StatSyncFn {

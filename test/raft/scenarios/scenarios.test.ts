@@ -6,7 +6,7 @@ import { runScenario } from "./run-scenario.ts";
 const folder = fileURLToPath(new URL(".", import.meta.url));
 const files = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
-/** `npm run scenarios -- --update` regenerates the expected output. Review the diff. */
+/** `npx vitest run test/raft/scenarios -u` regenerates the expected output. Review the diff. */
 describe("scenarios", () => {
   it.each(files)("%s produces the recorded output", async (name) => {
     const written = readFileSync(`${folder}/${name}`, "utf8");

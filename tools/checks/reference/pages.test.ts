@@ -1,4 +1,4 @@
-/** Checks the generated pages as committed. `npm run reference:check` keeps them current. */
+/** Checks the generated pages as committed. `npm run verify` keeps them current. */
 import { describe, expect, it } from "vitest";
 import { listPaths, readText } from "../tidy/checkout.ts";
 
