@@ -57,6 +57,15 @@ export const RELEASES = [
     hasJobs: true,
     hasSteps: true,
   },
+  {
+    version: "0.6.0",
+    commit: "551d2bfa",
+    formats: { log: 1, directory: 2, snapshot: 1 },
+    sharesDirectories: true,
+    hasJobs: true,
+    hasSteps: true,
+    hasChannels: true,
+  },
 ];
 
 /**

@@ -112,7 +112,7 @@ export class Fixture {
   }
 
   async unpackTo(folder: string): Promise<readonly packages.EngineConfig[]> {
-    const packed = readdirSync(this.#folder).filter((name) => name.endsWith(".gz"));
+    const packed = readdirSync(this.#folder).filter((name) => /^\d+\.json\.gz$/.test(name));
     const addresses: string[] = [];
     for (const _ of packed) addresses.push(`127.0.0.1:${await freePort()}`);
     const files = packed.sort().map((name) => readFileSync(join(this.#folder, name)));

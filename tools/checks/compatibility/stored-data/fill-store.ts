@@ -1,6 +1,6 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { EmbeddedEngine } from "../../../../src/index.ts";
-import type { Released } from "./released.ts";
+import * as codec from "../../../../src/wire/codec/index.ts";
 import type { Login, RepeatableWrite } from "./stored-nodes.ts";
 
 /** Long enough never to expire in a test. Lease time advances only while a node runs. */
@@ -21,11 +21,10 @@ export interface Notes {
  * after it each hold every kind.
  */
 export async function fillStore(
-  released: Released,
   engine: EmbeddedEngine,
   between: () => Promise<unknown>,
 ): Promise<Notes> {
-  const session = await openSession(released, engine);
+  const session = await openSession(engine);
   await writeKeys(engine, "first");
   await writeLeases(engine, 1_000);
   const logins = await writeUsers(engine, "first");
@@ -124,7 +123,7 @@ interface Session {
  * Drives a session by hand, because a real client never retries an acknowledged write or resumes a
  * session after a crash.
  */
-async function openSession({ codec }: Released, engine: EmbeddedEngine): Promise<Session> {
+async function openSession(engine: EmbeddedEngine): Promise<Session> {
   const slab = new codec.Slab();
   const grant = { kind: "leaseGrant", id: 0, ttlMs: longMs, session: true } as const;
   const { detail } = await engine.localNode.write(codec.encodeKvWrite(slab, grant));

@@ -1,14 +1,15 @@
 import type { EngineClient } from "../../../../src/index.ts";
+import { fillApplication, openApplication } from "./application.ts";
 import { fillJobs } from "./fill-jobs.ts";
 import { fillJournals, fillSteps } from "./fill-steps.ts";
-import { loadJobPackages, loadReleased } from "./released.ts";
+import { loadReleased } from "./released.ts";
 import { openStepQueues } from "./step-handlers.ts";
 import { SMALL } from "./stored-nodes.ts";
 
 /**
  * Writes until killed, and reports each acknowledged write to its parent. Arguments: the release's
- * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs`, `steps` or `journals`,
- * it fills job queues instead, and reports once when it has finished. Settings may follow as JSON.
+ * checkout, the data directory, and `embedded`, `host` or `guest`. With `jobs`, `steps`, `journals` or
+ * `application`, it fills job queues instead, and reports once when it has finished. Settings may follow as JSON.
  */
 const callers = 8;
 const keysEach = 4;
@@ -27,7 +28,10 @@ async function writeForever(client: EngineClient, caller: number): Promise<void>
   }
 }
 
-const { engine, coordination } = await loadReleased(checkout);
+// A stack trace would store the paths of the recording machine.
+Error.stackTraceLimit = 0;
+const released = loadReleased(checkout);
+const { engine, coordination } = released;
 const Engine = role === "embedded" ? engine.EmbeddedEngine : engine.SharedEngine;
 // With no tail the log is truncated at a snapshot, so older jobs are only in the snapshot.
 const started = await Engine.start({
@@ -41,15 +45,13 @@ if (role === "host") {
   // The host only serves its guest. The listener keeps the process alive.
   process.on("message", () => undefined).send?.("hosting");
 } else if (role === "jobs") {
-  await fillJobs(await loadJobPackages(checkout), client, () => started.admin.saveSnapshot());
+  await fillJobs(released, client, () => started.admin.saveSnapshot());
   // Without the history, `expected.json` is a fraction of the size.
   await client.compact((await client.put("last", "one")).revision);
   process.send?.("filled");
 } else if (role === "steps" || role === "journals") {
-  // A stack trace would store the paths of the recording machine.
-  Error.stackTraceLimit = 0;
   const backUp = async () => JSON.parse(settings).backupTo && (await started.admin.backUp());
-  const queues = openStepQueues((await loadJobPackages(checkout)).queue, client);
+  const queues = openStepQueues(released.queue, client);
   if (role === "journals") await fillJournals(queues, () => started.admin.saveSnapshot());
   else {
     await fillSteps(queues, async (changes) => {
@@ -59,6 +61,12 @@ if (role === "host") {
   }
   await client.compact((await client.put("last", "one")).revision);
   await backUp();
+  process.send?.("filled");
+} else if (role === "application") {
+  await started.admin.backUp();
+  await fillApplication(openApplication(released, client));
+  await client.compact((await client.put("last", "one")).revision);
+  await started.admin.backUp();
   process.send?.("filled");
 } else {
   if (role === "guest") await coordination.acquireLock(client, "job", { ttlMs: lockTtlMs });

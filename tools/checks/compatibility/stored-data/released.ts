@@ -1,34 +1,23 @@
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
-import { pathToFileURL } from "node:url";
+import type { ApplicationPackages } from "./application.ts";
 import type { JobPackages } from "./job-content.ts";
 
-/** The release's packages that are needed to write fixtures. */
-export interface Released {
+/** The release's entry points that are needed to write fixtures. */
+export interface Released extends ApplicationPackages, JobPackages {
   readonly engine: typeof import("d-engine");
-  readonly codec: typeof import("../../../../src/wire/codec/index.ts");
-  readonly coordination: typeof import("../../../../src/coordination/index.ts");
 }
 
-/** Loads the packages from a built checkout of the release. */
-export async function loadReleased(checkout: string): Promise<Released> {
-  const load = (name: string) =>
-    import(pathToFileURL(join(resolve(checkout), "packages", name, "lib", "index.js")).href);
+/** Loads the published package from a built checkout, with the BullMQ that it was tested with. */
+export function loadReleased(checkout: string): Released {
+  const require = createRequire(join(resolve(checkout), "package.json"));
   return {
-    engine: await load("d-engine"),
-    codec: await load("codec"),
-    coordination: await load("coordination"),
-  };
-}
-
-/** Loads the job libraries of a release since 0.3.0, with the BullMQ that it was tested with. */
-export async function loadJobPackages(checkout: string): Promise<JobPackages> {
-  // Elsewhere "d-engine" is the root package, whose queues send no exchanges to a workspace's client.
-  const require = createRequire(join(resolve(checkout), "packages", "d-engine", "package.json"));
-  const load = (name: string) => import(pathToFileURL(require.resolve(name)).href);
-  return {
-    queue: (await load("d-engine/jobs")).queue,
-    bullmqBackend: (await load("d-engine/adapters/bullmq")).bullmqBackend,
+    engine: require("d-engine"),
+    coordination: require("d-engine/coordination"),
+    jobs: require("d-engine/jobs"),
+    ioredis: require("d-engine/adapters/ioredis"),
+    queue: require("d-engine/jobs").queue,
+    bullmqBackend: require("d-engine/adapters/bullmq").bullmqBackend,
     bullmq: require("bullmq"),
   };
 }

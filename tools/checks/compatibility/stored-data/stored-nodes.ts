@@ -2,6 +2,7 @@ import {
   cpSync,
   createReadStream,
   createWriteStream,
+  existsSync,
   readdirSync,
   readFileSync,
   writeFileSync,
@@ -9,7 +10,7 @@ import {
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
-import { crc32 } from "node:zlib";
+import { crc32, gunzipSync } from "node:zlib";
 import type { EmbeddedEngine, EngineClient, EngineConfig } from "../../../../src/index.ts";
 import { readSystemRecord } from "../../../../src/member/node/members/system-records.ts";
 import { SNAPSHOT_NAMESPACE } from "../../../../src/raft/ports/state-machine.ts";
@@ -41,11 +42,16 @@ export interface Expectation {
   readonly jobs?: { readonly recordedAt: number; readonly content: JobContent };
   /** The result of `readSteps`, and a time at which no wait had ended yet. */
   readonly steps?: { readonly recordedAt: number; readonly content: object };
+  /** The result of `readApplication`, and a time at which no limit or deadline had ended yet. */
+  readonly application?: { readonly recordedAt: number; readonly content: object };
   readonly lines?: TwoLines;
 }
 
+/** Since 0.6.0, the file is gzipped. View it with `gunzip -c FILE`. */
 export function readExpectation(fixture: string): Expectation {
-  return JSON.parse(readFileSync(join(fixture, "expected.json"), "utf8"));
+  const file = join(fixture, "expected.json");
+  const bytes = existsSync(file) ? readFileSync(file) : gunzipSync(readFileSync(`${file}.gz`));
+  return JSON.parse(bytes.toString());
 }
 
 /** The backups of two stores in one target. */

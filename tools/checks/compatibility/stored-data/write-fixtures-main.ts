@@ -2,11 +2,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual, parseArgs } from "node:util";
+import { gzipSync } from "node:zlib";
 import { freeAddresses, until } from "../../../harness/index.ts";
+import { openApplication, readApplication } from "./application.ts";
 import { readEtcdContent } from "./etcd-content.ts";
 import { readJobs } from "./job-content.ts";
 import { packDirectory } from "./packed-directory.ts";
-import { loadJobPackages, loadReleased, type Released } from "./released.ts";
+import { loadReleased, type Released } from "./released.ts";
 import { openStepQueues, readSteps } from "./step-handlers.ts";
 import { readContent, readOwnKeys } from "./store-content.ts";
 import {
@@ -30,7 +32,7 @@ Usage: node tools/checks/compatibility/stored-data/dist/write-fixtures-main.js -
   --to DIR           where the fixtures go, such as tools/checks/compatibility/stored-data/released/0.3.0
   --only NAME        one of ${Object.keys(SCENARIOS).join(", ")}
 
-tools/checks/compatibility/record-main.mjs runs this for a release. Then format the JSON with "npm run fix".`;
+tools/checks/compatibility/record-main.mjs runs this for a release.`;
 
 interface Settings {
   readonly released: Released;
@@ -61,7 +63,11 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
     packed.forEach((bytes, at) => {
       writeFileSync(join(target, `${at + 1}.json.gz`), bytes);
     });
-    writeFileSync(join(target, "expected.json"), `${JSON.stringify(expectation, undefined, 2)}\n`);
+    for (const [name, directory] of Object.entries(written.further ?? {})) {
+      writeFileSync(join(target, `${name}.json.gz`), packDirectory(directory));
+    }
+    const text = `${JSON.stringify(expectation, undefined, 2)}\n`;
+    writeFileSync(join(target, "expected.json.gz"), gzipSync(text, { level: 9 }));
     const bytes = packed.reduce((sum, { length }) => sum + length, 0);
     console.log(`${name}: ${read.content.keys.length} keys, ${bytes} bytes packed`);
   } finally {
@@ -72,16 +78,16 @@ async function writeFixture(name: string, settings: Settings): Promise<void> {
 /** Reads from a copy, so the packed data stays as the node left it. */
 async function readBack(
   packed: readonly Uint8Array[],
-  { released, checkout, addresses }: Settings,
+  { released, addresses }: Settings,
   folder: string,
-  { opening = {}, hasJobs, hasSteps }: Written,
+  { opening = {}, hasJobs, hasSteps, hasApplication }: Written,
 ): Promise<Omit<Expectation, "repeatable" | "logins" | "acknowledged">> {
   const configs = await unpackNodes(released.engine, packed, { folder, addresses }, opening);
   const engines = await startNodes(released.engine, configs);
   try {
     if (opening.hasDeadHolders) await locksReleased(engines[0]!.client());
     // The leases of a killed worker are revoked one at a time, and may have no keys.
-    if (hasJobs || hasSteps)
+    if (hasJobs || hasSteps || hasApplication)
       await until(
         "the leases to end",
         async () => (await engines[0]!.client().leases()).length === 0,
@@ -103,15 +109,19 @@ async function readBack(
       ...(hasJobs && {
         jobs: {
           recordedAt: Date.now(),
-          content: await readJobs(await loadJobPackages(checkout), engines[0]!.client()),
+          content: await readJobs(released, engines[0]!.client()),
+        },
+      }),
+      ...(hasApplication && {
+        application: {
+          recordedAt: Date.now(),
+          content: await readApplication(openApplication(released, engines[0]!.client())),
         },
       }),
       ...(hasSteps && {
         steps: {
           recordedAt: Date.now(),
-          content: await readSteps(
-            openStepQueues((await loadJobPackages(checkout)).queue, engines[0]!.client()),
-          ),
+          content: await readSteps(openStepQueues(released.queue, engines[0]!.client())),
         },
       }),
     };
@@ -134,7 +144,7 @@ if (values.help || checkout === undefined || to === undefined) {
   process.exitCode = values.help ? 0 : 2;
 } else {
   const addresses = await freeAddresses(3);
-  const settings = { released: await loadReleased(checkout), checkout, to: resolve(to), addresses };
+  const settings = { released: loadReleased(checkout), checkout, to: resolve(to), addresses };
   for (const name of only === undefined ? Object.keys(SCENARIOS) : [only]) {
     await writeFixture(name, settings);
   }

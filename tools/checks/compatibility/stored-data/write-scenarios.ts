@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { createWriteStream, mkdirSync, readdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as pause } from "node:timers/promises";
 import type { EmbeddedEngine, EngineError } from "../../../../src/index.ts";
@@ -18,6 +18,7 @@ import {
   startNodes,
   type TwoLines,
 } from "./stored-nodes.ts";
+import { writeApplication } from "./write-application.ts";
 import { writeTwoLines } from "./write-two-lines.ts";
 
 export interface ScenarioContext {
@@ -38,6 +39,10 @@ export interface Written extends Partial<Notes> {
   readonly hasJobs?: boolean;
   /** Whether the store has the queues of `fill-steps.ts`. */
   readonly hasSteps?: boolean;
+  /** Whether the store has the keys of `application.ts`. */
+  readonly hasApplication?: boolean;
+  /** Directories with backups or exports of the same store, by the name to pack them under. */
+  readonly further?: Readonly<Record<string, string>>;
   readonly lines?: TwoLines;
 }
 
@@ -77,6 +82,13 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     since: "0.5.0",
     write: (context) => writeTwoLines(context, "choice"),
   },
+  application: {
+    since: "0.6.0",
+    write: (context) =>
+      writeApplication(context, (dataDir, settings) =>
+        killAfter(1, forkNode(context.checkout, dataDir, "application", settings)),
+      ),
+  },
 };
 
 async function oneNode(
@@ -89,7 +101,7 @@ async function oneNode(
   const config = { ...SMALL, dataDir, listen: addresses[0], logTailBytes: 0 };
   const [engine] = await startNodes(released.engine, [config]);
   await changeMembers(context, engine!);
-  const notes = await fillStore(released, engine!, () => between(engine!));
+  const notes = await fillStore(engine!, () => between(engine!));
   await engine!.close();
   return { directories: [dataDir], ...notes };
 }
@@ -142,7 +154,7 @@ async function threeMembers({ released, folder, addresses }: ScenarioContext): P
   await nodesReady(engines);
   const leader = engines.find((engine) => engine.isLeader);
   if (leader === undefined) throw new Error("no leader was elected");
-  const notes = await fillStore(released, leader, async () => undefined);
+  const notes = await fillStore(leader, async () => undefined);
   // Wait until every node has applied all writes, so that each directory is complete.
   for (const engine of engines) await engine.client().getLinearizable("last");
   await Promise.all(engines.map((engine) => engine.close()));
@@ -202,7 +214,7 @@ async function continuousBackup({ checkout, folder }: ScenarioContext): Promise<
 
 function forkNode(checkout: string, dataDir: string, role: string, settings = {}): ChildProcess {
   const args = [checkout, dataDir, role, JSON.stringify(settings)];
-  return fork(join(import.meta.dirname, "killed-node-main.ts"), args);
+  return fork(join(import.meta.dirname, `killed-node-main${extname(import.meta.filename)}`), args);
 }
 
 /** Kills a writer once it has reported `count` writes, and returns all that it reported. */
@@ -262,7 +274,7 @@ async function backup(context: ScenarioContext): Promise<Written> {
   const { released, addresses } = context;
   const config = { ...SMALL, dataDir, listen: addresses[0] };
   const [engine] = await startNodes(released.engine, [config]);
-  const { logins } = await fillStore(released, engine!, async () => undefined);
+  const { logins } = await fillStore(engine!, async () => undefined);
   await pipeline(engine!.admin.downloadSnapshot(), createWriteStream(join(directory, BACKUP_NAME)));
   await engine!.close();
   // A restored cluster does not keep the old cluster's sessions.
