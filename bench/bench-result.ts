@@ -1,4 +1,5 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import type { Measurement } from "./judge/figures.ts";
 import { describeCommit, describeMachine, type MachineFacts } from "./machine/describe.ts";
 import type { MachineUse } from "./machine/machine-watch.ts";
@@ -10,7 +11,7 @@ const FORMAT = 1;
 
 export interface ScenarioResult {
   readonly title: string;
-  /** The baseline subjects, starting with the raw limit (a minimal durable store). */
+  /** The subjects that the others are compared with. */
   readonly references: readonly string[];
   readonly measurements: readonly Measurement[];
   readonly notes: readonly string[];
@@ -23,7 +24,7 @@ export interface ScenarioResult {
 }
 
 /** The commands that have a table of their own, in the order of the page of all results. */
-export const TABLE_NAMES = ["queues", "jobCost", "jobs", "steps", "machines", "redis"] as const;
+export const TABLE_NAMES = ["queues", "jobs", "steps", "machines", "redis"] as const;
 export type TableName = (typeof TABLE_NAMES)[number];
 
 /** The output of a command that has a table of its own. */
@@ -40,7 +41,7 @@ export interface Run {
   readonly machine: MachineFacts;
 }
 
-/** The output of `--json FILE`, from which tables, charts and verdicts are built. */
+/** The output of `--json FILE`, from which tables and charts are built. */
 export interface BenchResult extends Run, Readonly<Partial<Record<TableName, JobsResult>>> {
   readonly format: number;
   /** True for a `--quick` run, whose figures are meaningless. */
@@ -78,5 +79,6 @@ export function readBenchResult(path: string): BenchResult {
 }
 
 export function writeBenchResult(path: string, result: BenchResult): void {
+  mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, `${JSON.stringify(result, undefined, 1)}\n`);
 }

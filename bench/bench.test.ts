@@ -4,52 +4,59 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { reportSkipped } from "../tools/checks/interop/foreign-client.ts";
-import { readBenchResult } from "./bench-result.ts";
+import { readBenchResult, type ScenarioResult } from "./bench-result.ts";
 import { missingFor, TRAITS } from "./jobs/subjects.ts";
-import { judge } from "./judge/judge.ts";
-import { SIZE_TARGETS } from "./judge/size-targets.ts";
+import type { FigureName } from "./judge/figures.ts";
 import { QUEUES } from "./queues/queues.ts";
 
 const root = join(import.meta.dirname, "..");
 /** `npm run test:long` builds it. */
 const main = join(root, "bench", "dist", "main.js");
 
-it("npm run bench with --quick runs the single-node, events and shared scenarios, and cleans up", () => {
+/** Runs scenarios with `--quick`, checks that they clean up, and returns their results. */
+function runQuickly(...args: string[]) {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(root, ".tmp", "bench-"));
   try {
     const [dir, json] = [join(folder, "data"), join(folder, "result.json")];
-    const args = [main, "single-node", "events", "shared", "--quick"];
     const { status, stderr } = spawnSync(
       process.execPath,
-      [...args, "--dir", dir, "--json", json],
-      {
-        cwd: root,
-        encoding: "utf8",
-        timeout: 280_000,
-      },
+      [main, ...args, "--quick", "--dir", dir, "--json", json],
+      { cwd: root, encoding: "utf8", timeout: 280_000 },
     );
     expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
-    const { scenarios } = readBenchResult(json);
-    const { measurements = [] } = scenarios["single-node"] ?? {};
-    const whats = ["put, 1 caller", "put, 10 callers", "put, 500 each second"];
-    expect(measurements.map(({ what, subject }) => `${what}: ${subject}`)).toEqual(
-      whats.flatMap((what) => [`${what}: raw limit`, `${what}: embedded`]),
-    );
-    for (const { repetitions } of measurements) {
-      expect(repetitions[0]?.perSecond).toBeGreaterThan(0);
-      expect(repetitions[0]?.p99Ms).toBeGreaterThan(0);
-    }
-    const [events, ...others] = scenarios.events?.measurements ?? [];
-    expect(events).toMatchObject({ what: "events to 10 watchers of a key", subject: "client" });
-    expect(events?.repetitions[0]?.perSecond).toBeGreaterThan(0);
-    expect(others).toEqual([]);
-    const guest = scenarios.shared?.measurements.find((one) => one.subject === "as a guest");
-    expect(guest?.repetitions[0]?.ms).toBeGreaterThan(0);
     expect(readdirSync(dir)).toEqual([]);
+    return readBenchResult(json).scenarios;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** Lists the loads and subjects for which `figure` is above 0. */
+function measured(scenario: ScenarioResult | undefined, figure: FigureName): string[] {
+  return (scenario?.measurements ?? [])
+    .filter(({ repetitions }) => (repetitions[0]?.[figure] ?? 0) > 0)
+    .map(({ what, subject }) => `${what}: ${subject}`);
+}
+
+it("npm run bench with --quick measures a cluster and a growing store", () => {
+  const { callers, growth } = runQuickly("callers", "growth");
+  expect(measured(callers, "perSecond")).toEqual([
+    "put, 1 caller: client",
+    "linearizable read, 1 caller: client",
+  ]);
+  expect(measured(growth, "perSecond")).toHaveLength(2);
+}, 300_000);
+
+it("npm run bench with --quick compares puts, jobs and the import with a baseline", () => {
+  const scenarios = runQuickly("size-cached", "import-time", "--baseline", root);
+  const both = (what: string) => [`${what}: baseline`, `${what}: this build`];
+  expect(measured(scenarios["size-cached"], "perSecond")).toEqual(
+    expect.arrayContaining(["host: put, 50 callers", "guest: job, 50 callers"].flatMap(both)),
+  );
+  expect(measured(scenarios["import-time"], "ms")).toEqual(
+    ["d-engine", "d-engine/jobs"].flatMap(both),
+  );
 }, 300_000);
 
 it("npm run bench -- queues with --quick measures every installed subject, and cleans up", () => {
@@ -81,31 +88,7 @@ it("npm run bench -- queues with --quick measures every installed subject, and c
   }
 }, 300_000);
 
-it("npm run bench -- size with --quick measures every target for data on disk, and cleans up", ({
-  skip,
-}) => {
+it("npm run bench -- size-start with --quick measures the start of each size", ({ skip }) => {
   skip(process.platform !== "linux", "needs /proc");
-  mkdirSync(join(root, ".tmp"), { recursive: true });
-  const folder = mkdtempSync(join(root, ".tmp", "bench-"));
-  try {
-    const [dir, json] = [join(folder, "data"), join(folder, "result.json")];
-    const args = [main, "size", "--quick", "--baseline", root, "--dir", dir, "--json", json];
-    const { status, stderr } = spawnSync(process.execPath, args, {
-      cwd: root,
-      encoding: "utf8",
-      timeout: 280_000,
-    });
-    expect({ status, stderr: status === 0 ? "" : stderr }).toEqual({ status: 0, stderr: "" });
-    const targets = SIZE_TARGETS.map((target) => ({
-      ...target,
-      what: target.what.replace("10 GB", "0.01 GB").replace("10,000,000", "10,000"),
-    }));
-    const missing = judge(readBenchResult(json), targets)
-      .filter(({ verdict, target }) => verdict === "not measured" && target.to !== "etcd")
-      .map(({ target }) => target.row);
-    expect(missing).toEqual([]);
-    expect(readdirSync(dir)).toEqual([]);
-  } finally {
-    rmSync(folder, { recursive: true, force: true });
-  }
+  expect(measured(runQuickly("size-start")["size-start"], "startMs")).toHaveLength(3);
 }, 300_000);

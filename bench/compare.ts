@@ -5,23 +5,9 @@ import { describeLoad, type Load } from "./load/load.ts";
 import { cpuMicros } from "./machine/cpu-time.ts";
 import { countsPer, type KernelCounts, kernelCounts } from "./machine/kernel-counts.ts";
 import type { ScenarioContext } from "./scenarios/scenario.ts";
-import type { Subject, SubjectName, System, SystemOptions } from "./systems/system.ts";
+import type { System, SystemOptions } from "./systems/system.ts";
 
 const failuresMax = 10;
-
-export interface ComparisonOptions {
-  /** Selects the loads to run on each subject. Default: all that it supports. */
-  readonly takes?: (subject: SubjectName, load: Load) => boolean;
-  /** Also count wake-ups, reads, writes and the nodes' CPU time per operation. */
-  readonly isCounted?: boolean;
-  /** Fully warm up single-caller loads, which takes 20 measurement periods per subject. */
-  readonly warmsLoneCalls?: boolean;
-}
-
-interface Placed {
-  readonly system: System;
-  readonly subject: Subject;
-}
 
 /**
  * Warm-up time, in measurement periods. V8 needs ten seconds of heavy load to optimize the
@@ -41,12 +27,11 @@ export async function compareLoads(
   systems: readonly System[],
   loads: readonly Load[],
   context: ScenarioContext,
-  { takes = () => true, isCounted = false, warmsLoneCalls = false }: ComparisonOptions = {},
 ): Promise<readonly Measurement[]> {
-  const comparison = new Comparison(systems, context, { takes, isCounted });
+  const comparison = new Comparison(systems, context);
   context.progress("warming up");
   const most = Math.max(...loads.map(callersOf));
-  const lone = warmsLoneCalls ? loads.filter((load) => callersOf(load) === 1) : [];
+  const lone = loads.filter((load) => callersOf(load) === 1);
   for (const load of loads.filter((each) => !lone.includes(each))) {
     await comparison.warmUp(load, callersOf(load) === most ? warmUpShare : 1);
   }
@@ -64,68 +49,37 @@ function callersOf(load: Load): number {
 }
 
 class Comparison {
-  readonly #placed: readonly Placed[];
+  readonly #systems: readonly System[];
   readonly #context: ScenarioContext;
-  readonly #isCounted: boolean;
   #failures = 0;
 
-  constructor(
-    systems: readonly System[],
-    context: ScenarioContext,
-    { takes, isCounted }: Required<Pick<ComparisonOptions, "takes" | "isCounted">>,
-  ) {
-    this.#placed = systems.flatMap((system) =>
-      system.subjects.map(({ name, load, ...subject }) => ({
-        system,
-        subject: {
-          name,
-          load,
-          takes: (wanted: Load) => subject.takes(wanted) && takes(name, wanted),
-        },
-      })),
-    );
+  constructor(systems: readonly System[], context: ScenarioContext) {
+    this.#systems = systems;
     this.#context = context;
-    this.#isCounted = isCounted;
   }
 
   async warmUp(load: Load, share: number): Promise<void> {
-    for (const { subject } of this.#placed) {
-      if (subject.takes(load)) await subject.load(load, share * this.#context.durationMs);
-    }
+    for (const system of this.#systems) await system.load(load, share * this.#context.durationMs);
   }
 
   async compare(load: Load): Promise<Measurement[]> {
-    const results = new Map<SubjectName, Figures[]>();
+    const results = new Map(this.#systems.map((system) => [system, [] as Figures[]]));
     for (let at = 0; at < this.#context.repetitions; at++) {
-      for (const [subject, figures] of await this.#repetition(load, at % 2 === 1)) {
-        results.set(subject, [...(results.get(subject) ?? []), figures]);
-      }
+      for (const system of at % 2 === 0 ? this.#systems : this.#systems.toReversed())
+        results.get(system)!.push(await this.#measure(system, load));
     }
     const what = describeLoad(load);
-    return this.#placed.flatMap(({ subject: { name: subject } }) => {
-      const repetitions = results.get(subject);
-      return repetitions === undefined ? [] : [{ what, subject, repetitions }];
-    });
+    return [...results].map(([{ subject }, repetitions]) => ({ what, subject, repetitions }));
   }
 
-  /** Runs the load once on every subject that supports it. */
-  async #repetition(load: Load, reversed: boolean): Promise<Map<SubjectName, Figures>> {
-    const placed = this.#placed.filter(({ subject }) => subject.takes(load));
-    const measured = new Map<SubjectName, Figures>();
-    for (const each of reversed ? placed.reverse() : placed) {
-      measured.set(each.subject.name, await this.#measure(each, load));
-    }
-    return measured;
-  }
-
-  async #measure({ system, subject }: Placed, load: Load): Promise<Figures> {
+  async #measure(system: System, load: Load): Promise<Figures> {
     for (;;) {
       const { durationMs } = this.#context;
       try {
-        await subject.load(load, rampShare * durationMs);
+        await system.load(load, rampShare * durationMs);
         const [before, countsBefore] = [cpuMicros(system.pids), this.#counts(system)];
         const nodesBefore = this.#nodeCpuMicros(system);
-        const { operations, ...figures } = await subject.load(load, durationMs);
+        const { operations, ...figures } = await system.load(load, durationMs);
         const ofNodes = this.#nodeCpuMicros(system) - nodesBefore;
         const [after, countsAfter] = [cpuMicros(system.pids), this.#counts(system)];
         const counts = countsPer(operations, countsBefore, countsAfter);
@@ -141,13 +95,13 @@ class Comparison {
     }
   }
 
-  /** Returns NaN if counting is off or unavailable. */
+  /** Returns NaN if counting is unavailable. */
   #nodeCpuMicros({ nodePids }: System): number {
-    return (this.#isCounted && nodePids ? cpuMicros(nodePids) : undefined) ?? Number.NaN;
+    return cpuMicros(nodePids) ?? Number.NaN;
   }
 
   #counts({ asked }: System): KernelCounts | undefined {
-    return this.#isCounted && asked !== undefined ? kernelCounts(asked) : undefined;
+    return asked && kernelCounts(asked);
   }
 }
 

@@ -1,14 +1,10 @@
-import { dirname } from "node:path";
-import { fileURLToPath } from "node:url";
-import { JOB_COST_HELP, jobCost } from "./job-cost/job-cost.ts";
+import { ROOT } from "../tools/harness/index.ts";
 import { JOBS, JOBS_HELP } from "./jobs/jobs.ts";
 import { measureRows } from "./jobs/measure-rows.ts";
-import { judge } from "./judge/judge.ts";
 import { MACHINES_HELP, machines } from "./machines/machines.ts";
 import { QUEUES, QUEUES_HELP } from "./queues/queues.ts";
 import { REDIS_HELP, redis } from "./redis/redis.ts";
-import { regress } from "./regress.ts";
-import { printJudgements, printScenario } from "./report/print.ts";
+import { printScenario } from "./report/print.ts";
 import { REPORT_HELP, report } from "./report/report.ts";
 import { run } from "./run.ts";
 import { scale } from "./scale/scale.ts";
@@ -29,37 +25,32 @@ const help = `Runs benchmarks on this machine, each alongside a reference. Compa
 absolute figures.
 
 Usage: npm run bench -- [SCENARIO]… [options]
-       npm run bench -- regress [SCENARIO… | NEW.json] [--against FILE] [options]
        npm run bench -- scale [--keys 10000,100000,1000000] [--repetitions N] [--dir PATH]
        npm run bench -- queues [ROW]… [options]
-       npm run bench -- jobs [ROW]… [options]
-       npm run bench -- job-cost [options]
+       npm run bench -- jobs [options]
        npm run bench -- steps [options]
        npm run bench -- machines [options]
        npm run bench -- redis [options]
        npm run bench -- report FILE… [--json FILE]
 
-Default scenarios (50 minutes in total, longer on a busy machine):
+Default scenarios (size-start needs Linux and 25 GB of disk):
 ${list(names.filter((name) => !ON_REQUEST.includes(name)))}
 
-Run only when named (size stands for all size-*, which need Linux and 25 GB of disk):
+Run only when named:
 ${list(ON_REQUEST)}
 
   --compare etcd       also measure the etcd in PATH (npm run etcd-reference builds 3.6), through the
                        npm client etcd3 and, with Go and golang-etcd-server-dev, through its own client
   --compare valkey     in one-machine, also measure the valkey-server in PATH, through ioredis
-  --compare sqlite     in one-machine and size-*, also measure better-sqlite3. Install the packages
+  --compare sqlite     in one-machine and size-start, also measure better-sqlite3. Install the packages
                        of both with: npm install --prefix bench/peers
   --etcd-load PROGRAM  use a prebuilt bench/systems/etcd-load
-  --baseline PATH      in size-cached and size-idle, also measure this built checkout of d-engine
+  --baseline PATH      in size-cached and import-time, also measure this built checkout of d-engine
   --gigabytes N        20 KB values in size-start (default 10)
   --million-keys N     small keys in size-start (default 10)
   --peer-share F       size-start measures all stores at this fraction of those sizes, and fills etcd
                        and SQLite no further (default 0.1)
-  --megabytes N        data in size-random and size-delete (default 1000)
-  --written-jobs N     jobs in size-writes (default 90000; a queue holds 100000)
-  --written-keys N     keys in size-writes (default 500000)
-  --keys N             keys in size-cached and on a single node (default 100000)
+  --keys N             keys in one-machine and size-cached (default 100000)
   --quick              run a smoke test, whose figures are meaningless
   --json FILE          write all results to FILE
   --repetitions N      repetitions per measurement (default 5)
@@ -70,8 +61,6 @@ ${list(ON_REQUEST)}
   --dir PATH           scratch folder on the disk under test (default ./.bench)
   --help
 
-regress   compares the default scenarios with the last release's ratios in bench/results. Exit codes:
-          0 not slower, 1 slower, 2 nothing to compare with, 3 undecided because the machine was busy.
 scale     measures the cost of calls in stores of these sizes. Exits with 1 if a cost that should be
           constant grows with the store, or any cost grows faster than the number of keys.
 ${REPORT_HELP}
@@ -79,29 +68,24 @@ ${REPORT_HELP}
 The commands below print a table each. --json FILE adds it to the run in FILE, or creates that file.
 ${QUEUES_HELP}
 ${JOBS_HELP}
-${JOB_COST_HELP}
 ${STEPS_HELP}
 ${MACHINES_HELP}
 ${REDIS_HELP}`;
 
 async function main(args: readonly string[]): Promise<number> {
-  const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
   if (args.includes("--help")) {
     console.log(help);
     return 0;
   }
   const [command, ...rest] = args;
-  if (command === "regress") return await regress(root, rest);
   if (command === "scale") return await scale(rest);
   if (command === "queues") return await measureRows(QUEUES, rest);
   if (command === "jobs") return await measureRows(JOBS, rest);
-  if (command === "job-cost") return await jobCost(rest);
   if (command === "steps") return await steps(rest);
   if (command === "redis") return await redis(rest);
   if (command === "machines") return await machines(rest);
-  if (command === "report") return report(root, rest);
+  if (command === "report") return report(ROOT, rest);
   const result = await run(parseRun(args), printScenario);
-  if (!result.isQuick) printJudgements(judge(result));
   const failed = Object.keys(result.failures);
   if (failed.length > 0) console.log(`\nFAILED: ${failed.join(", ")}; see the errors above`);
   return failed.length === 0 ? 0 : 1;

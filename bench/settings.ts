@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { ON_REQUEST, SCENARIOS, type ScenarioName, SIZE_SCENARIOS } from "./scenarios/index.ts";
+import { ON_REQUEST, SCENARIOS, type ScenarioName } from "./scenarios/index.ts";
 import type { Comparisons, Scale } from "./scenarios/scenario.ts";
 
 export interface RunSettings {
@@ -22,39 +22,23 @@ export interface RunSettings {
 const fullScale: Scale = {
   keys: 100_000,
   clusterKeys: 10_000,
-  rates: [1_000, 20_000],
-  clusterRates: [1_000],
-  watchers: 10_000,
   eventWatchers: 1_000,
   growthKeys: [1_000, 1_000_000],
-  manyKeys: 1_000_000,
-  kills: 100,
   segmentBytes: 64 * 2 ** 20,
   gigabytes: 10,
   millionKeys: 10,
   peerShare: 0.1,
-  recordMegabytes: 1_000,
-  writtenJobs: 90_000,
-  writtenKeys: 500_000,
 };
 
 const quickScale: Scale = {
   keys: 100,
   clusterKeys: 100,
-  rates: [500],
-  clusterRates: [200],
-  watchers: 100,
   eventWatchers: 10,
   growthKeys: [100, 1_000],
-  manyKeys: 1_000,
-  kills: 2,
   segmentBytes: 4 * 2 ** 20,
   gigabytes: 0.01,
   millionKeys: 0.01,
   peerShare: 1,
-  recordMegabytes: 5,
-  writtenJobs: 1_000,
-  writtenKeys: 10_000,
 };
 
 /** The options that override a size. */
@@ -62,9 +46,6 @@ const SIZE_OPTIONS = {
   gigabytes: "gigabytes",
   "million-keys": "millionKeys",
   "peer-share": "peerShare",
-  megabytes: "recordMegabytes",
-  "written-jobs": "writtenJobs",
-  "written-keys": "writtenKeys",
   keys: "keys",
 } as const satisfies Record<string, keyof Scale>;
 
@@ -73,17 +54,13 @@ type SizeOption = keyof typeof SIZE_OPTIONS;
 const full = { scale: fullScale, repetitions: 5, seconds: 1, callers: [1, 10, 100, 1000] } as const;
 const quick = { scale: quickScale, repetitions: 1, seconds: 0.05, callers: [1, 10] } as const;
 
-/** The options shared by `run` and `regress`. */
-export const RUN_OPTIONS = {
+const runOptions = {
   compare: { type: "string", multiple: true, default: [] as string[] },
   "etcd-load": { type: "string" },
   baseline: { type: "string" },
   gigabytes: { type: "string" },
   "million-keys": { type: "string" },
   "peer-share": { type: "string" },
-  megabytes: { type: "string" },
-  "written-jobs": { type: "string" },
-  "written-keys": { type: "string" },
   keys: { type: "string" },
   quick: { type: "boolean", default: false },
   repetitions: { type: "string" },
@@ -101,7 +78,7 @@ export function parseRun(args: readonly string[]): RunSettings {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,
-    options: RUN_OPTIONS,
+    options: runOptions,
   });
   const defaults = values.quick ? quick : full;
   const compared = values.compare.flatMap((names) => names.split(","));
@@ -153,8 +130,7 @@ export function builtCheckout(path: string): string {
 function scenarioNames(names: readonly string[]): readonly ScenarioName[] {
   const all = Object.keys(SCENARIOS) as ScenarioName[];
   if (names.length === 0) return all.filter((name) => !ON_REQUEST.includes(name));
-  return names.flatMap((name) => {
-    if (name === "size") return SIZE_SCENARIOS;
+  return names.map((name) => {
     const known = all.find((scenario) => scenario === name);
     if (known === undefined) {
       throw new RangeError(`unknown scenario ${name}; choose from ${all.join(", ")}`);

@@ -1,21 +1,10 @@
-/** The child process that runs a node for the watch and growth benchmarks. */
+/** The child process that runs a node for the growth benchmark. */
 import { setTimeout as pause } from "node:timers/promises";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
-import { connect } from "d-engine/client";
 import { answerRequests } from "../asked-process.ts";
-import { nthKey, ScratchKeys } from "../load/keys.ts";
-import { memoryInUse } from "../load/memory.ts";
+import { ScratchKeys } from "../load/keys.ts";
 import { PutLoad } from "../load/put-load.ts";
-import { fanOut } from "./fan-out.ts";
-import type {
-  FanOut,
-  NodeAnswer,
-  NodeRequest,
-  NodeSetup,
-  PutOptions,
-  WatchersWanted,
-} from "./node-requests.ts";
-import { Watchers } from "./watchers.ts";
+import type { NodeAnswer, NodeRequest, NodeSetup, PutOptions } from "./node-requests.ts";
 
 const readyTimeoutMs = 30_000;
 /** Generous, so that calls do not time out on a busy machine. */
@@ -27,7 +16,6 @@ class MeasuredNode {
   readonly #client: EngineClient;
   readonly #keys: ScratchKeys;
   readonly #valueBytes: number;
-  #watchers: Watchers | undefined;
 
   constructor(engine: EmbeddedEngine, { keys, valueBytes }: NodeSetup) {
     this.#engine = engine;
@@ -43,7 +31,7 @@ class MeasuredNode {
       dataDir,
       listen,
       requestTimeoutMs,
-      // Disable snapshots, which have their own benchmark.
+      // Disable snapshots.
       snapshotEntries: 2 ** 40,
       snapshotLogBytes: 2 ** 40,
       logBytesMax: 2 ** 50,
@@ -58,16 +46,7 @@ class MeasuredNode {
     switch (request.kind) {
       case "puts":
         return { load: await this.#puts(request) };
-      case "watch":
-        return { bytesPerWatcher: await this.#watch(request) };
-      case "unwatch":
-        await this.#watchers?.close();
-        this.#watchers = undefined;
-        return {};
-      case "fanOut":
-        return { fanOut: await this.#fanOut(request.remote, request.readers) };
       case "close":
-        await this.#watchers?.close();
         await this.#engine.close();
         return {};
     }
@@ -95,30 +74,6 @@ class MeasuredNode {
   #load(callers: number): PutLoad {
     const put = (key: Uint8Array, value: Uint8Array) => this.#client.put(key, value);
     return new PutLoad(put, this.#keys, this.#valueBytes, callers);
-  }
-
-  async #watch({ count, keys }: WatchersWanted): Promise<number> {
-    const from = keys === "put" ? 0 : this.#keys.length;
-    const watched = Array.from({ length: count }, (_, n) => nthKey(from + n));
-    const before = await memoryInUse();
-    this.#watchers = new Watchers();
-    await this.#watchers.open(this.#client, watched);
-    const after = await memoryInUse();
-    const added = after.heapBytes + after.arrayBytes - before.heapBytes - before.arrayBytes;
-    return added / count;
-  }
-
-  #fanOut(remote: boolean, readers: number): Promise<FanOut> {
-    return this.#through(remote, (reader) => fanOut(this.#client, reader, readers));
-  }
-
-  /** Calls `use` with the embedded client, or with a remote client over loopback. */
-  async #through<T>(remote: boolean, use: (client: EngineClient) => Promise<T>): Promise<T> {
-    if (!remote) return await use(this.#client);
-    const { address } = this.#engine;
-    if (address === undefined) throw new Error("the node is not listening");
-    await using client = await connect([address], { readyTimeoutMs });
-    return await use(client);
   }
 }
 

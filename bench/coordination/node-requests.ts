@@ -6,9 +6,6 @@ import type { LoadWindow } from "../load/put-load.ts";
 export type NodeRequest =
   | ({ readonly kind: "start" } & NodeSetup)
   | ({ readonly kind: "puts" } & PutOptions)
-  | ({ readonly kind: "watch" } & WatchersWanted)
-  | { readonly kind: "unwatch" }
-  | { readonly kind: "fanOut"; readonly remote: boolean; readonly readers: number }
   | { readonly kind: "close" };
 
 export interface NodeSetup {
@@ -23,33 +20,8 @@ export interface PutOptions {
   readonly durationMs: number;
 }
 
-/** Opens `count` watchers, one per key, on either the written keys or unrelated ones. */
-export interface WatchersWanted {
-  readonly count: number;
-  readonly keys?: WatchedKeys;
-}
-
-export type WatchedKeys = "put" | "others";
-
-/** Timings of one put to a watched key, in milliseconds from its start. */
-export interface FanOutRound {
-  /** Time until the put resolved. */
-  readonly putMs: number;
-  /** Time until the last watcher received the event. */
-  readonly reachedMs: number;
-}
-
-export interface FanOut {
-  readonly rounds: readonly FanOutRound[];
-  /** Baseline: the time to settle the same number of awaited promises. */
-  readonly promisesMs: number;
-}
-
 export interface NodeAnswer {
   readonly load?: LoadWindow;
-  /** Memory per watcher, in response to `watch`. */
-  readonly bytesPerWatcher?: number;
-  readonly fanOut?: FanOut;
 }
 
 export type NodeProcess = AskedProcess<NodeRequest, NodeAnswer>;

@@ -1,5 +1,4 @@
 /** What the benchmark needs from each product's queue. */
-import type { QueueSettings } from "d-engine/jobs";
 
 /**
  * The jobs of a queue. With `groups`, a group's jobs run one at a time and in order. With `records`,
@@ -43,7 +42,6 @@ export interface BenchQueue {
   afterFill?(): Promise<unknown>;
   /** Creates a schedule for each payload. The handler gets the payload with `dueMs`. */
   schedule?(payloads: readonly Payload[]): Promise<Closable>;
-  configure?(config: QueueSettings): Promise<unknown>;
 }
 
 export const SCHEDULE_PERIOD_MS = 2_000;

@@ -13,7 +13,6 @@ export type Store =
       readonly checkout: string | undefined;
     }
   | { readonly kind: "postgres"; readonly url: string }
-  | { readonly kind: "cluster"; readonly addresses: string[] }
   | { readonly kind: "sqlite"; readonly folder: string }
   | { readonly kind: "valkey"; readonly port: number };
 

@@ -1,11 +1,9 @@
 /** A store, producer or worker of the job benchmark. */
 import { setTimeout as delay } from "node:timers/promises";
-import { EmbeddedEngine, type Engine } from "d-engine";
-import { connect, type EngineClient } from "d-engine/client";
-import type { QueueSettings } from "d-engine/jobs";
+import type { Engine } from "d-engine";
+import type { EngineClient } from "d-engine/client";
 import type { Redis } from "ioredis";
 import { answerRequests } from "../asked-process.ts";
-import { memoryInUse } from "../load/memory.ts";
 import { loadBuild } from "../peers/load-build.ts";
 import { openStore } from "../peers/open-store.ts";
 import type { BenchQueue, Closable, JobLoad, Payload, WorkSettings } from "./bench-queue.ts";
@@ -66,7 +64,7 @@ async function jobCaller(): Promise<() => Promise<unknown>> {
 }
 
 async function storeCaller(call: "put" | "lock"): Promise<() => unknown> {
-  if (joined.kind === "cluster" || joined.kind === "postgres")
+  if (joined.kind === "postgres")
     throw new Error(`cold calls are not measured on a ${joined.kind} store`);
   const target =
     joined.kind !== "directory" ? joined : ({ kind: "d-engine", folder: joined.dataDir } as const);
@@ -79,7 +77,6 @@ const calls = {
     joined = store;
     if (store.kind === "valkey")
       redis = new (await import("ioredis")).Redis(store.port, "127.0.0.1");
-    else if (store.kind === "cluster") client = await connect(store.addresses);
     else if (store.kind === "directory") {
       const { SharedEngine } = loadBuild("d-engine", store.checkout);
       engine = await SharedEngine.start({ dataDir: store.dataDir, mayHost: store.mayHost });
@@ -87,17 +84,8 @@ const calls = {
     }
   },
 
-  async startMember(dataDir: string, nodeId: number, initialCluster: string): Promise<void> {
-    engine = await EmbeddedEngine.start({ dataDir, nodeId, initialCluster });
-    await engine.waitReady({ timeoutMs: 30_000 });
-  },
-
   async open(subject: Subject, load: JobLoad): Promise<void> {
     jobs = await openQueue(subject, load);
-  },
-
-  async configure(config: QueueSettings): Promise<void> {
-    await jobs.configure!(config);
   },
 
   /** Adds `count` jobs, spread evenly over `groups` groups unless that is 0. */
@@ -134,21 +122,6 @@ const calls = {
   countUnfinished: () => jobs.countUnfinished(),
   takeRecords: () => jobs.takeRecords(),
 
-  /** Alternates single adds and puts, each after `gapMs` of rest. Returns the puts' durations. */
-  async trickle(count: number, gapMs: number): Promise<number[]> {
-    const value = "x".repeat(PAYLOAD_BYTES);
-    const putsMs: number[] = [];
-    while (putsMs.length < count) {
-      await delay(gapMs);
-      await jobs.add(payload());
-      await delay(gapMs);
-      const beganMs = machineMs();
-      await (client?.put("key", value) ?? redis!.set("key", value));
-      putsMs.push(machineMs() - beganMs);
-    }
-    return putsMs;
-  },
-
   /** Makes `count` calls, one every `gapMs`. Returns their durations, or for jobs the time to the handler. */
   async callSlowly(call: ColdCall, count: number, gapMs: number): Promise<number[]> {
     const makeCall = await (call === "job" ? jobCaller() : storeCaller(call));
@@ -163,8 +136,8 @@ const calls = {
     return timesMs;
   },
 
-  /** Starts a worker. Its handler returns at once, or never if `hangs` is set. */
-  async work(settings: WorkSettings, hangs = false): Promise<void> {
+  /** Starts a worker. Its handler returns at once. */
+  async work(settings: WorkSettings): Promise<void> {
     runs = [];
     worker = await jobs.work(async ({ number, addedMs, dueMs }) => {
       const startedMs = machineMs();
@@ -174,20 +147,7 @@ const calls = {
           ? startedMs - addedMs
           : performance.timeOrigin + performance.now() - dueMs;
       runs.push({ number, startedMs, waitedMs, dueMs });
-      if (hangs) await new Promise(() => undefined);
     }, settings);
-  },
-
-  /** Runs at least `count` jobs and leaves the others waiting. Returns how many ran. */
-  async workOff(count: number, settings: WorkSettings): Promise<number> {
-    let ran = 0;
-    const { promise: hasRun, resolve } = Promise.withResolvers<void>();
-    worker = await jobs.work(async () => {
-      if (++ran === count) resolve();
-    }, settings);
-    await hasRun;
-    await worker.close();
-    return ran;
   },
 
   runCount: async () => runs.length,
@@ -195,19 +155,6 @@ const calls = {
   async stop() {
     await worker.close();
     return runs;
-  },
-
-  async cpuMicros(): Promise<number> {
-    const { user, system } = process.cpuUsage();
-    return user + system;
-  },
-
-  /** Returns the memory in use by Valkey if this process is its client, and otherwise its own. */
-  async storeBytes(): Promise<number> {
-    if (redis !== undefined)
-      return Number(/used_memory:(\d+)/.exec(await redis.info("memory"))![1]);
-    const { heapBytes, arrayBytes } = await memoryInUse();
-    return heapBytes + arrayBytes;
   },
 };
 

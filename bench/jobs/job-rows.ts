@@ -23,8 +23,6 @@ export interface JobContext {
   /** The approximate duration of one repetition for one subject. */
   readonly durationMs: number;
   readonly shapes: readonly Shape[];
-  /** The size of the large backlog. The other large sizes derive from it. */
-  readonly backlog: number;
   readonly profileDir: string | undefined;
   readonly progress: (line: string) => void;
 }

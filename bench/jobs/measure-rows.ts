@@ -15,18 +15,15 @@ export interface RowsCommand {
   readonly title: string;
   readonly subjects: readonly Subject[];
   readonly rows: Readonly<Record<string, Measure>>;
-  /** The rows that run only when they are named. */
-  readonly onRequest: Readonly<Record<string, Measure>>;
   readonly method: string;
 }
 
 export const ROW_DEFAULTS = {
   repetitions: "5",
   seconds: "0.7",
-  backlog: "1000000",
   shapes: "1x1,1x8,4x16",
 };
-const quick = { repetitions: "1", seconds: "0.05", backlog: "2000", shapes: "2x4" };
+const quick = { repetitions: "1", seconds: "0.05", shapes: "2x4" };
 
 /** Measures the named rows and prints them. Returns exit code 1 if any of them failed. */
 export async function measureRows(command: RowsCommand, args: readonly string[]): Promise<number> {
@@ -82,14 +79,13 @@ function parseRows(command: RowsCommand, args: readonly string[]) {
       repetitions: text,
       seconds: text,
       shapes: text,
-      backlog: text,
       profile: text,
       json: text,
     },
   });
   const given = { ...(values.quick ? quick : ROW_DEFAULTS), ...values };
   const names = positionals.length > 0 ? positionals : Object.keys(command.rows);
-  const rows = new Map(Object.entries({ ...command.rows, ...command.onRequest }));
+  const rows = new Map(Object.entries(command.rows));
   const options = new Map(command.subjects.map((subject) => [TRAITS[subject].option, subject]));
   const chosen =
     given.subjects?.split(",").map((name) => choose("subject", options, name)) ?? command.subjects;
@@ -106,7 +102,6 @@ function parseRows(command: RowsCommand, args: readonly string[]) {
     repetitions: Math.ceil(positive("repetitions", given.repetitions)),
     durationMs: 1000 * positive("seconds", given.seconds),
     shapes: given.shapes.split(",").map(parseShape),
-    backlog: Math.ceil(positive("backlog", given.backlog)),
     profileDir: given.profile,
   };
 }

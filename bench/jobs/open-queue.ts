@@ -48,6 +48,5 @@ export function openOwnQueue(
       const remove = ({ number }: Payload) => jobs.removeSchedule(`s${number}`);
       return { close: async () => void (await Promise.all(payloads.map(remove))) };
     },
-    configure: (config) => jobs.configure(config),
   };
 }

@@ -1,7 +1,6 @@
 import { chmodSync, mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { freeAddresses } from "../../tools/harness/index.ts";
 import { startPostgres } from "../peers/postgres-server.ts";
 import { startValkey } from "../peers/valkey-server.ts";
 import type { WorkSettings } from "./bench-queue.ts";
@@ -36,7 +35,7 @@ export class Testbed implements AsyncDisposable {
 
   /** Whether the store is d-engine. Valid once it has started. */
   get isOurs(): boolean {
-    return this.#store.kind === "directory" || this.#store.kind === "cluster";
+    return this.#store.kind === "directory";
   }
 
   /** Starts the store in a process of its own. Returns the host, or a client of a peer. */
@@ -56,16 +55,6 @@ export class Testbed implements AsyncDisposable {
     } else if (subject === "plainjob on SQLite")
       this.#store = { kind: "sqlite", folder: this.#folder };
     return await this.start("host", { mayHost: true });
-  }
-
-  /** Starts three nodes, each in a process of its own. */
-  async startCluster(): Promise<void> {
-    const addresses = await freeAddresses(3);
-    const members = addresses.map((address, at) => `${at + 1}=${address}`).join(",");
-    const start = (id: number) =>
-      this.#fork(`node ${id}`).call("startMember", join(this.#folder, `${id}`), id, members);
-    await Promise.all([1, 2, 3].map(start));
-    this.#store = { kind: "cluster", addresses };
   }
 
   /** Starts a process that has the queue open. */

@@ -1,4 +1,4 @@
-import { millis, rate, times, whole } from "../report/text.ts";
+import { millis, rate, whole } from "../report/text.ts";
 
 interface FigureKind {
   readonly title: string;
@@ -11,16 +11,12 @@ interface FigureKind {
 /** The figures that a repetition can report. The first one present is its main figure. */
 export const FIGURES = {
   perSecond: { title: "per s", better: "more", text: rate },
-  timeouts: { title: "election timeouts", better: "less", text: times },
   ms: { title: "ms", better: "less", text: millis },
   startMs: { title: "start ms", better: "less", text: whole },
   crashStartMs: { title: "after kill", better: "less", text: whole },
   takeoverMs: { title: "takeover ms", better: "less", text: whole },
   busyTakeoverMs: { title: "during writes", better: "less", text: whole },
   overEmptyMs: { title: "over empty", better: "less", text: whole },
-  writtenPerByte: { title: "written per byte", better: "less", text: times },
-  directoryPerByte: { title: "directory per byte", better: "less", text: times },
-  shrunkSeconds: { title: "shrunk after s", better: "less", text: millis },
   p50Ms: { title: "p50 ms", better: "less", text: millis },
   p90Ms: { title: "p90 ms", better: "less", text: millis, isHidden: true },
   p99Ms: { title: "p99 ms", better: "less", text: millis },
@@ -30,11 +26,10 @@ export const FIGURES = {
   cpuMicros: { title: "CPU µs", better: "less", text: millis },
   /** CPU time per operation of the nodes alone, when the callers run in other processes. */
   nodeCpuMicros: { title: "of it nodes", better: "less", text: millis },
-  cpuMs: { title: "CPU ms", better: "less", text: millis },
   /** The longest event-loop stall, and how much of it was CPU time. */
   blockMs: { title: "block ms", better: "less", text: millis },
   blockCpuMs: { title: "of it CPU", better: "less", text: millis },
-  /** Counted on the serving node's event loop, per operation or per idle second. */
+  /** Counted on the serving node's event loop, per operation. */
   wakeUps: { title: "wake-ups", better: "less", text: millis },
   reads: { title: "reads", better: "less", text: millis },
   writes: { title: "writes", better: "less", text: millis },

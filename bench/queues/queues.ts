@@ -9,7 +9,6 @@ export const QUEUES: RowsCommand = {
   title: "Job queues",
   subjects: SUBJECTS.filter((subject) => subject !== "baseline"),
   rows: { throughput, groups, records, delays, schedules },
-  onRequest: {},
   method:
     `Jobs have ${PAYLOAD_BYTES} bytes. A ratio is the rate of queue() divided by that of its column. ` +
     "The backend's ratio is its own rate divided by that of BullMQ on Valkey.",

@@ -2,7 +2,7 @@ import type { BenchResult } from "../bench-result.ts";
 import { QUEUES } from "../queues/queues.ts";
 
 /** Names what the pages could show, but leave out because the results lack it. */
-export function gapsIn({ queues, steps, jobCost }: BenchResult): string[] {
+export function gapsIn({ queues, steps }: BenchResult): string[] {
   const { header = [], rows = [] } = queues?.table ?? {};
   const patterns = {
     groups: /groups/,
@@ -16,6 +16,5 @@ export function gapsIn({ queues, steps, jobCost }: BenchResult): string[] {
       .filter(([, pattern]) => !rows.some(([what = ""]) => pattern.test(what)))
       .map(([name]) => `queues: ${name}`),
     ...(steps?.table.header.includes("OpenWorkflow on Postgres") ? [] : ["steps: OpenWorkflow"]),
-    ...(jobCost === undefined ? ["job-cost"] : []),
   ];
 }

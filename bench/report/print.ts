@@ -1,8 +1,6 @@
 import type { ScenarioResult } from "../bench-result.ts";
-import type { Judgement } from "../judge/judge.ts";
 import { scenarioTable, type Table } from "./scenario-table.ts";
 import { table } from "./text.ts";
-import { targetTable } from "./verdict-table.ts";
 
 export function printTable({ header, rows }: Table): void {
   console.log(table(header, rows));
@@ -15,17 +13,4 @@ export function printScenario(result: ScenarioResult): void {
   if (disturbances.length > 0) console.log(`THE MACHINE WAS SHARED: ${disturbances.join("; ")}`);
   printTable(scenarioTable(result));
   for (const note of notes) console.log(note);
-}
-
-/** Prints the targets that were measured. */
-export function printJudgements(judgements: readonly Judgement[]): void {
-  const measured = judgements.filter(({ verdict }) => verdict !== "not measured");
-  if (measured.length === 0) return;
-  console.log("\ntargets");
-  printTable(targetTable(measured));
-  const left = judgements.length - measured.length;
-  if (left > 0)
-    console.log(
-      `${left} more targets were not measured; comparisons with etcd need --compare etcd`,
-    );
 }

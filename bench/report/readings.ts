@@ -81,7 +81,7 @@ export function rowsOf(source: JobsResult, pattern: RegExp): { row: number; what
 export const NOT_MEASURED = "–";
 
 /** Matches the median and the spread in a cell such as `2.6k ±18% (0.94×)`. */
-export const CELL_FIGURE = /^([\d.]+)([kM]?)(?: ±(\d+)%)?/;
+const CELL_FIGURE = /^([\d.]+)([kM]?)(?: ±(\d+)%)?/;
 
 /** Reads a cell of the table of jobs or steps. Their results keep only the formatted cells. */
 export function readCell(

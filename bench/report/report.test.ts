@@ -2,7 +2,6 @@ import { describe, expect, it } from "vitest";
 import { type BenchResult, benchResult, type ScenarioResult } from "../bench-result.ts";
 import type { Measurement } from "../judge/figures.ts";
 import { markdownTable } from "./markdown.ts";
-import { pageTable } from "./page-table.ts";
 import { resultsPage } from "./results-page.ts";
 import { updatedBy } from "./runs.ts";
 import { scenarioTable } from "./scenario-table.ts";
@@ -10,7 +9,7 @@ import { millis, rate, table } from "./text.ts";
 
 const what = "put, 10 callers";
 const measurements: readonly Measurement[] = [
-  { what, subject: "raw limit", repetitions: [{ perSecond: 1000, p50Ms: 1 }, { perSecond: 2000 }] },
+  { what, subject: "baseline", repetitions: [{ perSecond: 1000, p50Ms: 1 }, { perSecond: 2000 }] },
   { what, subject: "embedded", repetitions: [{ perSecond: 600 }, { perSecond: 1000 }] },
 ];
 
@@ -31,10 +30,10 @@ describe("the report", () => {
   });
 
   it("shows medians and their ratios to the reference measurements", () => {
-    expect(scenarioTable({ references: ["raw limit", "etcd"], measurements })).toEqual({
-      header: ["what", "subject", "per s", "p50 ms", "to raw limit"],
+    expect(scenarioTable({ references: ["baseline", "etcd"], measurements })).toEqual({
+      header: ["what", "subject", "per s", "p50 ms", "to baseline"],
       rows: [
-        [what, "raw limit", "1.5k ±67%", "1.00", ""],
+        [what, "baseline", "1.5k ±67%", "1.00", ""],
         [what, "embedded", "800 ±50%", "", "0.55 (0.50-0.60)"],
       ],
     });
@@ -42,8 +41,6 @@ describe("the report", () => {
 });
 
 describe("the page of all results", () => {
-  const pageOf = (result: BenchResult) => resultsPage(result, []);
-
   it("right-aligns numbers", () => {
     const rows = [
       ["a", "12.5"],
@@ -52,33 +49,6 @@ describe("the page of all results", () => {
     expect(markdownTable({ header: ["what", "ms"], rows })).toBe(
       "| what | ms |\n| --- | ---: |\n| a | 12.5 |\n| b\\|c | 3 |",
     );
-  });
-
-  it("names a workload only in its first table row", () => {
-    const rows = [
-      [what, "raw limit", "2"],
-      [what, "embedded", "1"],
-      ["put, 1 caller", "raw limit", "1"],
-    ];
-    expect(pageTable({ header: ["what", "subject", "ms"], rows }).rows).toEqual([
-      [what, "raw limit", "2"],
-      ["", "embedded", "1"],
-      ["put, 1 caller", "raw limit", "1"],
-    ]);
-  });
-
-  it("puts workloads with the same row labels side by side", () => {
-    const load = (name: string, ms: string) =>
-      ["encode", "write", "reply"].map((part) => [name, part, ms]);
-    const header = ["what", "subject", "ms"];
-    expect(pageTable({ header, rows: [...load("one", "1"), ...load("many", "2")] })).toEqual({
-      header: ["subject", "one: ms", "many: ms"],
-      rows: [
-        ["encode", "1", "2"],
-        ["write", "1", "2"],
-        ["reply", "1", "2"],
-      ],
-    });
   });
 
   const scenario: ScenarioResult = {
@@ -100,33 +70,33 @@ describe("the page of all results", () => {
     });
 
   it("prints a note shared by several scenarios only once", () => {
-    const client = { ...scenario, notes: ["etcd 3.6", "of a client"] };
-    const page = pageOf(resultOf({ cluster: scenario, client }));
-    const found = page.match(/etcd 3\.6|of a client|## Puts/g);
-    expect(found).toEqual(["etcd 3.6", "## Puts", "## Puts", "of a client"]);
+    const growth = { ...scenario, notes: ["etcd 3.6", "of one"] };
+    const page = resultsPage(resultOf({ callers: scenario, growth }));
+    const found = page.match(/etcd 3\.6|of one|## Puts/g);
+    expect(found).toEqual(["etcd 3.6", "## Puts", "## Puts", "of one"]);
   });
 
   it("lists the loads in which another product is faster", () => {
     const peers = Object.entries({ SQLite: 900, Valkey: 500 }).map(([subject, perSecond]) => {
       return { what, subject, repetitions: [{ perSecond }, { perSecond }] };
     });
-    const references = ["raw limit", "SQLite", "Valkey"];
+    const references = ["baseline", "SQLite", "Valkey"];
     const compared = { ...scenario, references, measurements: [...measurements, ...peers] };
-    expect(pageOf(resultOf({ "one-machine": compared })).match(/^- .*slower.*/gm)).toEqual([
+    expect(resultsPage(resultOf({ "one-machine": compared })).match(/^- .*slower.*/gm)).toEqual([
       "- Puts: `embedded` is slower than `SQLite` for put, 10 callers.",
     ]);
   });
 
   it("reports a failed scenario only until a later run has measured it", () => {
-    const earlier = { ...resultOf({}), failures: { cluster: "broken", client: "broken" } };
-    const page = pageOf(updatedBy(earlier, resultOf({ client: scenario })));
-    expect(page.match(/The scenario \w+ failed/g)).toEqual(["The scenario cluster failed"]);
+    const earlier = { ...resultOf({}), failures: { callers: "broken", growth: "broken" } };
+    const page = resultsPage(updatedBy(earlier, resultOf({ growth: scenario })));
+    expect(page.match(/The scenario \w+ failed/g)).toEqual(["The scenario callers failed"]);
   });
 
   it("takes a section from a later run, and says so", () => {
-    const later = resultOf({ client: { ...scenario, title: "Newer" } });
-    const earlier = resultOf({ cluster: scenario, client: { ...scenario, title: "Older" } });
-    const page = pageOf(updatedBy(earlier, { ...later, at: "2027-01-02T03", commit: "abc" }));
+    const later = resultOf({ growth: { ...scenario, title: "Newer" } });
+    const earlier = resultOf({ callers: scenario, growth: { ...scenario, title: "Older" } });
+    const page = resultsPage(updatedBy(earlier, { ...later, at: "2027-01-02T03", commit: "abc" }));
     expect(
       page.match(/^## (Puts|Older|Newer)|section was measured on \S+ at commit \w+/gm),
     ).toEqual(["## Puts", "## Newer", "section was measured on 2027-01-02 at commit abc"]);

@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { type BenchResult, readBenchResult, writeBenchResult } from "../bench-result.ts";
 import { drawBarChart } from "./bar-chart.ts";
@@ -7,12 +7,12 @@ import { gapsIn } from "./gaps.ts";
 import { withSpeedSection } from "./readme-section.ts";
 import { resultsPage } from "./results-page.ts";
 import { updatedBy } from "./runs.ts";
-import { questionsOf, readingsOf, userPage } from "./user-page.ts";
+import { questionsOf, userPage } from "./user-page.ts";
 
 const chartFolder = "docs/benchmarks";
 
-export const REPORT_HELP = `report    generates docs/benchmarks.md, its charts and docs/internals/benchmark-results.md from a run's
-          results, and the README's figures. Later files replace the scenarios that they have.
+export const REPORT_HELP = `report    generates docs/benchmarks.md, its charts and the README's figures from a run's results, and
+          .bench/results.md with all measurements. Later files replace the scenarios that they have.
   --json FILE          also write the merged results to FILE`;
 
 /** Replaces the generated pages and charts under `root`, and prints their paths. */
@@ -28,8 +28,8 @@ export function report(root: string, args: readonly string[]): number {
   const readme = readFileSync(join(root, "README.md"), "utf8");
   files.set("README.md", withSpeedSection(readme, questionsOf(result)));
   rmSync(join(root, chartFolder), { recursive: true, force: true });
-  mkdirSync(join(root, chartFolder));
   for (const [path, text] of files) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);
     console.log(path);
   }
@@ -41,10 +41,9 @@ export function report(root: string, args: readonly string[]): number {
 /** Returns the text of each generated file, by its path in the repository. */
 export function reportFiles(result: BenchResult): Map<string, string> {
   const questions = questionsOf(result);
-  const quoted = questions.flatMap(({ settings = [] }) => settings);
   const files = new Map([
     ["docs/benchmarks.md", userPage(result, questions)],
-    ["docs/internals/benchmark-results.md", resultsPage(result, readingsOf(questions), quoted)],
+    [".bench/results.md", resultsPage(result)],
   ]);
   for (const { name, chart } of questions)
     if (chart !== undefined)

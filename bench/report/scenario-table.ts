@@ -69,7 +69,7 @@ function ratioCell(
 }
 
 /** Formats an estimate as `0.61 (0.58-0.64)`, omitting an empty interval. */
-export function withInterval(
+function withInterval(
   { median: middle, low, high }: Estimate,
   text: (value: number) => string = times,
 ): string {

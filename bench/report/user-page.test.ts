@@ -1,8 +1,8 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
-import { type BenchResult, readBenchResult } from "../bench-result.ts";
-import { newestRelease } from "../regress.ts";
+import type { BenchResult } from "../bench-result.ts";
 import { drawBarChart } from "./bar-chart.ts";
 import { gapsIn } from "./gaps.ts";
 import { readCell } from "./readings.ts";
@@ -12,7 +12,10 @@ import { updatedBy } from "./runs.ts";
 import { questionsOf } from "./user-page.ts";
 
 const root = join(import.meta.dirname, "..", "..");
-const recorded = readBenchResult(newestRelease(join(root, "bench", "results"))!);
+/** A shortened run, with two repetitions. View it with `gunzip -c FILE`. */
+const recorded: BenchResult = JSON.parse(
+  gunzipSync(readFileSync(join(import.meta.dirname, "sample-run.json.gz"))).toString(),
+);
 
 /** Returns a generated page with its paragraphs unwrapped. */
 const pageOf = (result: BenchResult, path = "docs/benchmarks.md") =>
@@ -34,11 +37,10 @@ function withRates(rates: Readonly<Record<string, number>>): BenchResult {
 const made = withRates({ host: 4000, guest: 1000, Valkey: 2000, SQLite: 500 });
 
 describe("the benchmarks page for users", () => {
-  it("is generated from the newest results in bench/results, with no other charts", () => {
-    const files = reportFiles(recorded);
-    for (const [path, text] of files) expect(readFileSync(join(root, path), "utf8")).toBe(text);
-    const charts = readdirSync(join(root, "docs", "benchmarks"));
-    expect(charts.filter((name) => !files.has(`docs/benchmarks/${name}`))).toEqual([]);
+  it("has the sections and charts that the published page has", () => {
+    const outline = (page: string) => page.match(/^(?:#|!\[).*/gm);
+    const published = readFileSync(join(root, "docs", "benchmarks.md"), "utf8");
+    expect(outline(reportFiles(recorded).get("docs/benchmarks.md")!)).toEqual(outline(published));
   });
 
   it("takes the figures and the verdicts of its sentences from the results", () => {
@@ -67,13 +69,6 @@ describe("the benchmarks page for users", () => {
     }));
     const scenarios = { ...recorded.scenarios, "size-start": { ...scenario, measurements } };
     expect(pageOf({ ...recorded, scenarios })).toContain("empty | 400 | 100 | 100 | **0.25×** |");
-  });
-
-  it("has figures that the page of all results does not repeat", () => {
-    const page = pageOf(made, "docs/internals/benchmark-results.md");
-    expect(page).toContain("|  | host | † | 7.00 | 2.00 | 8.00 |");
-    expect(page).toContain("| Steps per second | DBOS |");
-    expect(page).toMatch(/slots: 1 × 1 \| † \(\S+×\) \| † \(\S+×\) \|/);
   });
 
   it("names each run that its figures come from", () => {
@@ -117,9 +112,8 @@ describe("the sections on queues", () => {
     expect(page).toContain("a delayed job typically starts 2 ms late, and a scheduled job 20 ms.");
   });
 
-  it("are not repeated by the page of all results, which lists their losses", () => {
-    const page = pageOf(result, "docs/internals/benchmark-results.md");
-    expect(page).not.toMatch(/Late, ms|pg-boss synced/);
+  it("have their losses listed on the page of all results", () => {
+    const page = pageOf(result, ".bench/results.md");
     expect(page.match(/Job queues: .*?\./g)).toEqual([
       "Job queues: `queue()` is slower than `pg-boss` for 1 × 1.",
     ]);
@@ -134,10 +128,6 @@ describe("the sections on queues", () => {
 
 describe("the README's figures", () => {
   const readme = readFileSync(join(root, "README.md"), "utf8");
-
-  it("are generated from the newest results in bench/results", () => {
-    expect(readme).toBe(withSpeedSection(readme, questionsOf(recorded)));
-  });
 
   it("compare a guest with Valkey", () => {
     const text = withSpeedSection(readme, questionsOf(made));

@@ -45,7 +45,7 @@ export function questionsOf(result: BenchResult): Question[] {
 }
 
 /** Returns every figure that the page shows. */
-export function readingsOf(questions: readonly Question[]): Reading[] {
+function readingsOf(questions: readonly Question[]): Reading[] {
   return questions
     .flatMap(({ rows }) => rows)
     .flatMap(({ ours, theirs }) => [...Object.values(ours), ...Object.values(theirs)]);
@@ -88,7 +88,6 @@ function origin(result: BenchResult, questions: readonly Question[]): string[] {
     "Your machine will give other figures. Even the ratios depend on the speed of the processor and the disk,",
     "and [can change by a third or more](internals/benchmarking.md#how-much-runs-differ) between runs.",
     "[Benchmarking](internals/benchmarking.md) has the full method and the commands.",
-    "[Benchmark results](internals/benchmark-results.md) has all other measurements.",
   ];
 }
 

@@ -1,13 +1,9 @@
-import { type ComparisonOptions, compareLoads, systemOptions } from "../compare.ts";
+import { compareLoads, systemOptions } from "../compare.ts";
 import type { Load } from "../load/load.ts";
-import {
-  type EngineSubject,
-  EngineSystem,
-  isGoSubject,
-  isRemoteSubject,
-} from "../systems/engine-system.ts";
+import { type EngineSubject, EngineSystem } from "../systems/engine-system.ts";
 import { findEtcdLoad } from "../systems/etcd-load.ts";
-import { Others } from "../systems/others.ts";
+import { etcdVersion } from "../systems/etcd-nodes.ts";
+import { EtcdSystem } from "../systems/etcd-system.ts";
 import type { SubjectName } from "../systems/system.ts";
 import type { Measured, Scenario, ScenarioContext } from "./scenario.ts";
 
@@ -17,7 +13,7 @@ const tuned = "Nodes serving remote callers used the same V8 tuning as d-engine 
 const counted =
   "Wake-ups, reads and writes are per operation, counted on the leader's event loop (for etcd, on all threads).";
 
-/** Measures low and medium concurrency, as most programs have. `cluster.ts` measures the highest. */
+/** Measures low and medium concurrency, as most programs have. */
 export const callers: Scenario = {
   title: "One and some callers, three nodes on loopback",
   beside,
@@ -26,59 +22,22 @@ export const callers: Scenario = {
     const loads = [...new Set([one, some])].flatMap((count) =>
       (["put", "linearizable"] as const).map((operation) => ({ operation, callers: count })),
     );
-    // Measure each subject only at the caller counts that are realistic for it.
-    const taken: Partial<Record<SubjectName, readonly number[]>> = {
-      embedded: [one],
-      "embedded, follower": [one],
-      client: [one, some],
-      "Go's gRPC": [one, some],
-      "etcd, own client": [one, some],
-    };
-    const takes = (subject: SubjectName, load: Load) =>
-      "callers" in load && taken[subject]?.includes(load.callers) === true;
-    const subjects = ["embedded", "embedded, follower", "client", "Go's gRPC"] as const;
-    return await compare(context, 3, subjects, loads, {
-      takes,
-      warmsLoneCalls: true,
-    });
-  },
-};
-
-/** Measures how fast changes to one key reach many watchers. */
-export const events: Scenario = {
-  title: "Events to many watchers of a key, one node, over the network",
-  beside,
-  run: async (context) => {
-    const { eventWatchers: watchers } = context.scale;
-    const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
-    return await compare(context, 1, ["client"], [{ operation: "event", watchers }], { takes });
+    return await compare(context, "client", loads);
   },
 };
 
 /** Compares our etcd API with etcd itself, both through etcd's client. */
-function programsForEtcd(nodes: 1 | 3): Scenario {
-  const where = nodes === 1 ? "one node" : "three nodes";
-  return {
-    title: `etcd's own client, ${where} on loopback`,
-    beside: "etcd, through the same client",
-    run: async (context) => {
-      const loads = numbersOf(context).flatMap((count) =>
-        (["put", "linearizable", "eventual"] as const).map((operation) => {
-          return { operation, callers: count };
-        }),
-      );
-      const events = { operation: "event", watchers: context.scale.eventWatchers } as const;
-      const takes = (subject: SubjectName) => subject !== "etcd, etcd3";
-      return await compare(context, nodes, ["etcd's client"], [...loads, events], {
-        takes,
-        warmsLoneCalls: true,
-      });
-    },
-  };
-}
-
-export const etcdClient: Scenario = programsForEtcd(3);
-export const etcdClientAlone: Scenario = programsForEtcd(1);
+export const etcdClient: Scenario = {
+  title: "etcd's own client, three nodes on loopback",
+  beside: "etcd, through the same client",
+  run: async (context) => {
+    const loads = numbersOf(context).flatMap((count) =>
+      (["put", "linearizable"] as const).map((operation) => ({ operation, callers: count })),
+    );
+    const events = { operation: "event", watchers: context.scale.eventWatchers } as const;
+    return await compare(context, "etcd's client", [...loads, events]);
+  },
+};
 
 /** Returns the lowest, second-highest and highest caller counts, which may coincide. */
 function numbersOf({ callers: counts }: ScenarioContext): [number, number, number] {
@@ -89,29 +48,24 @@ function numbersOf({ callers: counts }: ScenarioContext): [number, number, numbe
 
 async function compare(
   context: ScenarioContext,
-  nodes: 1 | 3,
-  ways: readonly EngineSubject[],
+  way: EngineSubject,
   loads: readonly Load[],
-  options: ComparisonOptions,
 ): Promise<Measured> {
-  const size = { nodes, keys: context.scale.clusterKeys } as const;
-  const isGoNeeded = context.compare.etcd || ways.some(isGoSubject);
+  const keys = context.scale.clusterKeys;
+  const isGoNeeded = context.compare.etcd || way === "etcd's client";
   const found = isGoNeeded ? findEtcdLoad(context.compare.etcdLoad, context.folder) : undefined;
-  const missing =
-    found && "missing" in found ? [`The Go clients were skipped: ${found.missing}.`] : [];
-  const etcdLoad = found && "program" in found ? found.program : undefined;
+  if (found !== undefined && "missing" in found) throw new Error(found.missing);
   context.progress("starting the nodes");
-  const start = async (name: string, wanted: readonly EngineSubject[]) => {
-    if (wanted.length === 0) return undefined;
-    return await EngineSystem.start(systemOptions(context, { name, ...size }), wanted, etcdLoad);
-  };
-  const possible = ways.filter((way) => !isGoSubject(way) || etcdLoad !== undefined);
-  const inside = possible.filter((way) => !isRemoteSubject(way));
-  await using embedded = await start("embedded", inside);
-  await using servers = await start("servers", possible.filter(isRemoteSubject));
-  const compared = { ...context, compare: { ...context.compare, etcdLoad } };
-  await using others = await Others.start(compared, size);
-  const systems = [embedded, servers, ...others.systems].filter((system) => system !== undefined);
-  const measurements = await compareLoads(systems, loads, context, { ...options, isCounted: true });
-  return { references, measurements, notes: [...others.notes, ...missing, tuned, counted] };
+  const options = (name: string) => systemOptions(context, { name, nodes: 3, keys });
+  await using ours = await EngineSystem.start(options("servers"), way, found?.program);
+  await using etcd = context.compare.etcd
+    ? await EtcdSystem.start(options("etcd"), found!.program)
+    : undefined;
+  const measurements = await compareLoads(etcd ? [ours, etcd] : [ours], loads, context);
+  const settings = etcd
+    ? [
+        `etcd ${etcdVersion()} ran with default settings and ${keys} keys, and its clients called the leader.`,
+      ]
+    : [];
+  return { references, measurements, notes: [...settings, tuned, counted] };
 }

@@ -32,35 +32,20 @@ export interface Scale {
   /** Key counts for a single node and for three nodes. */
   readonly keys: number;
   readonly clusterKeys: number;
-  /** Open-loop rates per second, for a single node and for three nodes. */
-  readonly rates: readonly number[];
-  readonly clusterRates: readonly number[];
-  readonly watchers: number;
   /** The number of watchers on a single key. */
   readonly eventWatchers: number;
   readonly growthKeys: readonly number[];
-  /** The key count for the snapshot scenario. */
-  readonly manyKeys: number;
-  readonly kills: number;
   /** The log segment size. */
   readonly segmentBytes: number;
   /** The two largest stores of `size-start`, and the fraction of them that the peers get. */
   readonly gigabytes: number;
   readonly millionKeys: number;
   readonly peerShare: number;
-  /** The data in the stores of `size-random` and `size-delete`. */
-  readonly recordMegabytes: number;
-  /** The loads of `size-writes`. */
-  readonly writtenJobs: number;
-  readonly writtenKeys: number;
 }
 
 /** A scenario's measurements and explanatory notes. */
 export interface Measured {
-  /**
-   * The baseline subjects. The first is the raw limit (a minimal durable store), or the same
-   * subject without the feature under test.
-   */
+  /** The subjects that the others are compared with. */
   readonly references: readonly string[];
   readonly measurements: readonly Measurement[];
   readonly notes?: readonly string[];

@@ -5,7 +5,7 @@ import { loadBuild } from "../peers/load-build.ts";
 import { openDatabase } from "../peers/open-store.ts";
 
 export type RecordTarget =
-  | { readonly kind: "d-engine"; readonly folder: string; readonly checkout: string | undefined }
+  | { readonly kind: "d-engine"; readonly folder: string }
   | { readonly kind: "sqlite"; readonly folder: string }
   | { readonly kind: "etcd"; readonly endpoint: string };
 
@@ -13,12 +13,8 @@ export type RecordTarget =
 export interface Records {
   get(key: string): Promise<unknown>;
   put(key: string): Promise<unknown>;
-  /** Each of these three is one transaction. A store without queues keeps a job as one record. */
+  /** One transaction. */
   putAll(keys: readonly string[]): Promise<unknown>;
-  deleteAll(keys: readonly string[]): Promise<unknown>;
-  addJobs(keys: readonly string[]): Promise<unknown>;
-  /** Does what an operator must do before the store gives back free space. */
-  reclaim(): Promise<unknown>;
   close(): Promise<unknown>;
 }
 
@@ -34,25 +30,22 @@ export async function openRecords(target: RecordTarget, valueBytes: number): Pro
   };
   if (target.kind === "sqlite") return openSqlite(target.folder, value);
   if (target.kind === "etcd") return await openEtcd(target.endpoint, value);
-  const { SharedEngine, ENGINE_DEFAULTS } = loadBuild("d-engine", target.checkout);
-  // The default would depend on the machine. A baseline that keeps its data in memory has no cache.
-  const cache = "cacheBytes" in ENGINE_DEFAULTS ? { cacheBytes: 32 * 2 ** 20 } : {};
-  const engine = await SharedEngine.start(target.folder, { requestTimeoutMs, ...cache });
+  const { SharedEngine } = loadBuild("d-engine", undefined);
+  // The default cache would depend on the machine.
+  const engine = await SharedEngine.start(target.folder, {
+    requestTimeoutMs,
+    cacheBytes: 32 * 2 ** 20,
+  });
   const client = engine.client();
   const transact = (steps: readonly TxnStep[]) =>
     client
       .txn()
       .then(...steps)
       .commit();
-  const job = () => ({ data: value().toString("hex", 0, valueBytes / 2) });
   return {
     get: (key) => client.get(key),
     put: (key) => client.put(key, value()),
     putAll: (keys) => transact(keys.map((key) => ({ kind: "put", key, value: value() }))),
-    deleteAll: (keys) => transact(keys.map((key) => ({ kind: "delete", keys: key }))),
-    addJobs: (keys) =>
-      loadBuild("d-engine/jobs", target.checkout).queue(client, "size").addMany(keys.map(job)),
-    reclaim: async () => undefined,
     close: () => engine.close(),
   };
 }
@@ -69,14 +62,6 @@ async function openEtcd(endpoint: string, value: () => Buffer): Promise<Records>
     get: async (key) => (await kv.range({ key: Buffer.from(key) })).kvs[0],
     put: (key) => kv.put(entry(key)),
     putAll,
-    deleteAll: (keys) =>
-      kv.txn({ success: keys.map((key) => ({ request_delete_range: { key: Buffer.from(key) } })) }),
-    addJobs: putAll,
-    reclaim: async () => {
-      const { header } = await client.maintenance.status();
-      await kv.compact({ revision: header.revision, physical: true });
-      await client.maintenance.defragment();
-    },
     close: async () => client.close(),
   };
 }
@@ -90,22 +75,17 @@ function openSqlite(folder: string, value: () => Buffer): Records {
   const put = db.prepare(
     "INSERT INTO entries VALUES (?, ?) ON CONFLICT DO UPDATE SET value = excluded.value",
   );
-  const remove = db.prepare("DELETE FROM entries WHERE key = ?");
-  const transaction = (change: (key: string) => unknown) => (keys: readonly string[]) => {
+  const putAll = (keys: readonly string[]) => {
     db.exec("BEGIN");
-    for (const key of keys) change(key);
+    for (const key of keys) put.run(key, value());
     db.exec("COMMIT");
     // A long load must not keep the process from its timers and its parent's messages.
     return yieldOnce();
   };
-  const putAll = transaction((key) => put.run(key, value()));
   return {
     get: async (key) => get.get(key),
     put: async (key) => put.run(key, value()),
     putAll,
-    deleteAll: transaction((key) => remove.run(key)),
-    addJobs: putAll,
-    reclaim: async () => db.exec("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)"),
     close: async () => db.close(),
   };
 }

@@ -1,10 +1,6 @@
 export const KEY_BYTES = 16;
-/** The number of concurrent single calls. */
-export const CALLERS = 64;
 /** Bulk loads stay below etcd's limits of 128 operations and 1.5 MiB per transaction. */
 export const BATCH = { keys: 50, concurrency: 8 } as const;
-/** The delete load spares every key whose number is a multiple of this. */
-export const KEPT_EVERY = 10;
 
 /** Returns keys that sort in the order of their numbers. */
 export function recordKey(n: number): string {

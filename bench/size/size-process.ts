@@ -1,12 +1,10 @@
 /** Generates load on one store. SQLite and the host of a `SharedEngine` run in this same process. */
 import { setTimeout as delay } from "node:timers/promises";
 import { answerRequests } from "../asked-process.ts";
-import { runClosedLoop } from "../load/closed-loop.ts";
-import { Latencies } from "../load/latencies.ts";
 import { mustExist } from "../load/load.ts";
 import { StallMeter } from "../load/stall-meter.ts";
 import { openRecords, type Records, type RecordTarget } from "./open-records.ts";
-import { BATCH, CALLERS, KEPT_EVERY, recordKey } from "./records.ts";
+import { BATCH, recordKey } from "./records.ts";
 
 let records: Records;
 let meter: StallMeter;
@@ -48,34 +46,12 @@ const calls = {
 
   fill: (from: number, to: number) => inBatches(from, to, records.putAll),
 
-  addJobs: (count: number) => inBatches(0, count, records.addJobs),
-
-  /** Deletes all but every tenth key, so that no page or file becomes empty by itself. */
-  async thinOut(count: number): Promise<void> {
-    const gap = KEPT_EVERY - 1;
-    const deleted = count - Math.ceil(count / KEPT_EVERY);
-    await inBatches(0, deleted, records.deleteAll, (n) => recordKey(n + 1 + Math.floor(n / gap)));
-  },
-
-  async reclaim(): Promise<void> {
-    await records.reclaim();
-  },
-
   /** Overwrites random keys until the process is killed. Resolves after `durationMs`. */
   async keepWriting(count: number, durationMs: number): Promise<void> {
     // etcd refuses a transaction that has the same key twice.
     const write = (keys: readonly string[]) => records.putAll([...new Set(keys)]);
     const writing = inBatches(0, Number.POSITIVE_INFINITY, write, () => randomKey(count));
     await Promise.race([writing, delay(durationMs)]);
-  },
-
-  /** Gets or puts random keys. `isLocal` says that the store runs in this process. */
-  random(operation: "get" | "put", count: number, durationMs: number, isLocal: boolean) {
-    const mustFind = operation === "get";
-    const loop = { callers: CALLERS, durationMs, inMemory: mustFind && isLocal, mustFind };
-    // The loop's own order of keys repeats in every run, and so would hit the cache.
-    const operate = () => records[operation](randomKey(count));
-    return runClosedLoop(operate, [new Uint8Array()], new Latencies(), loop);
   },
 
   async startMeter(): Promise<void> {

@@ -8,10 +8,10 @@ import { EtcdNodes, etcdVersion } from "../systems/etcd-nodes.ts";
 import type { RecordTarget } from "./open-records.ts";
 import type { SizeCalls, SizeRequest } from "./size-process.ts";
 
-/** `host` is this checkout, and `baseline` is the one given with `--baseline`. */
-export type StoreName = "host" | "baseline" | "etcd" | "SQLite";
+/** `host` is this checkout. */
+export type StoreName = "host" | "etcd" | "SQLite";
 
-export const PEERS: readonly StoreName[] = ["etcd", "SQLite"];
+const PEERS: readonly StoreName[] = ["etcd", "SQLite"];
 
 /** etcd refuses writes beyond 2 GiB by default. */
 const etcdFlags = ["--quota-backend-bytes", String(2 ** 40)];
@@ -39,16 +39,14 @@ export class SizedStore implements AsyncDisposable {
   readonly name: StoreName;
   readonly folder: string;
   readonly #valueBytes: number;
-  readonly #checkout: string | undefined;
   /** The host, or the process that calls a peer, followed by any guest. */
   readonly #callers: StoreCaller[] = [];
   #etcd: EtcdNodes | undefined;
 
-  constructor(name: StoreName, { folder, compare }: ScenarioContext, valueBytes: number) {
+  constructor(name: StoreName, { folder }: ScenarioContext, valueBytes: number) {
     this.name = name;
     this.folder = mkdtempSync(join(folder, `${name}-`));
     this.#valueBytes = valueBytes;
-    this.#checkout = name === "baseline" ? compare.baseline : undefined;
   }
 
   get caller(): StoreCaller {
@@ -131,19 +129,6 @@ export class SizedStore implements AsyncDisposable {
     const { folder } = this;
     if (this.#etcd !== undefined) return { kind: "etcd", endpoint: this.#etcd.leader.endpoint };
     if (this.name === "SQLite") return { kind: "sqlite", folder };
-    return { kind: "d-engine", folder, checkout: this.#checkout };
+    return { kind: "d-engine", folder };
   }
-}
-
-/** Starts one store per name, and calls `use` once all are running. */
-export async function withStores<T>(
-  [name, ...others]: readonly StoreName[],
-  context: ScenarioContext,
-  valueBytes: number,
-  use: (stores: readonly SizedStore[]) => Promise<T>,
-): Promise<T> {
-  if (name === undefined) return await use([]);
-  await using store = new SizedStore(name, context, valueBytes);
-  await store.start();
-  return await withStores(others, context, valueBytes, (stores) => use([store, ...stores]));
 }

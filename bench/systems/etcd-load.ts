@@ -3,15 +3,14 @@ import { existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
-import { fileURLToPath } from "node:url";
+import { ROOT } from "../../tools/harness/index.ts";
 import type { Load, LoadFigures } from "../load/load.ts";
 import type { SystemOptions } from "./system.ts";
 
 /** Debian's directory for Go package sources. The build downloads nothing. */
 const systemGoPath = "/usr/share/gocode";
 const buildTimeoutMs = 300_000;
-// Relative to `bench/dist/systems`.
-const sources = fileURLToPath(new URL("../../systems/etcd-load", import.meta.url));
+const sources = join(ROOT, "bench", "systems", "etcd-load");
 
 /** The path of the compiled Go load generator, or the reason it is unavailable. */
 export type FoundEtcdLoad = { readonly program: string } | { readonly missing: string };
@@ -53,14 +52,12 @@ export class EtcdLoad {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #lines: AsyncIterator<string>;
 
-  /** `contract` selects the API to use with `endpoint`. */
   constructor(
     program: string,
-    contract: "etcd" | "d-engine",
     endpoint: string,
     { keys, valueBytes }: Pick<SystemOptions, "keys" | "valueBytes">,
   ) {
-    const args = [contract, endpoint, String(keys), String(valueBytes)];
+    const args = [endpoint, String(keys), String(valueBytes)];
     this.#child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();
   }
@@ -79,9 +76,5 @@ export class EtcdLoad {
 
   end(): void {
     this.#child.stdin.end();
-  }
-
-  kill(): void {
-    this.#child.kill("SIGKILL");
   }
 }

@@ -1,52 +1,30 @@
 import type { Load } from "../load/load.ts";
 import type { CountedProcess } from "../machine/kernel-counts.ts";
-import { EtcdLoad, findEtcdLoad } from "./etcd-load.ts";
+import { EtcdLoad } from "./etcd-load.ts";
 import { EtcdNodes } from "./etcd-nodes.ts";
-import {
-  endLoadProcess,
-  type LoadProcess,
-  loadOf,
-  startLoadProcess,
-} from "./start-load-process.ts";
-import type { Subject, System, SystemOptions } from "./system.ts";
+import { endLoadProcess, startLoadProcess } from "./start-load-process.ts";
+import type { System, SystemOptions } from "./system.ts";
 
-/** etcd has no lease reads: its leader confirms every linearizable read with a quorum. */
-const operations: readonly Load["operation"][] = ["put", "linearizable", "eventual"];
-
-interface Loads {
-  readonly etcd3: LoadProcess;
-  readonly own: EtcdLoad | undefined;
-}
-
-/**
- * An etcd cluster with two load processes: the npm client `etcd3` and etcd's own client. Both
- * connect only to the leader, which favors etcd by avoiding forwarded calls.
- */
+/** An etcd cluster and etcd's own client. That calls only the leader, which spares etcd forwarded calls. */
 export class EtcdSystem implements System {
+  readonly subject = "etcd, own client";
   readonly #nodes: EtcdNodes;
-  readonly #loads: Loads;
+  readonly #callers: EtcdLoad;
 
-  private constructor(nodes: EtcdNodes, loads: Loads) {
+  private constructor(nodes: EtcdNodes, callers: EtcdLoad) {
     this.#nodes = nodes;
-    this.#loads = loads;
+    this.#callers = callers;
   }
 
-  /** `loadProgram` is the compiled Go load generator. If omitted, it is built. */
-  static async start(options: SystemOptions, loadProgram?: string): Promise<EtcdSystem> {
-    const { keys, valueBytes, folder, progress } = options;
-    const found = findEtcdLoad(loadProgram, folder);
-    if ("missing" in found) progress(`skipping etcd's own client: ${found.missing}`);
+  /** `loadProgram` is the compiled Go load generator. */
+  static async start(options: SystemOptions, loadProgram: string): Promise<EtcdSystem> {
     const nodes = await EtcdNodes.start(options);
     try {
       const { endpoint } = nodes.leader;
       const target = { kind: "etcd3", endpoint } as const;
-      const etcd3 = await startLoadProcess("etcd3", target, { ...options, profileDir: undefined });
-      await etcd3.ask({ kind: "fill" });
-      const own =
-        "program" in found
-          ? new EtcdLoad(found.program, "etcd", endpoint, { keys, valueBytes })
-          : undefined;
-      return new EtcdSystem(nodes, { etcd3, own });
+      const filler = await startLoadProcess("etcd3", target, { ...options, profileDir: undefined });
+      await filler.ask({ kind: "fill" }).finally(() => endLoadProcess(filler));
+      return new EtcdSystem(nodes, new EtcdLoad(loadProgram, endpoint, options));
     } catch (error) {
       await nodes[Symbol.asyncDispose]();
       throw error;
@@ -54,9 +32,7 @@ export class EtcdSystem implements System {
   }
 
   get pids(): readonly number[] {
-    const { etcd3, own } = this.#loads;
-    const loads = own === undefined ? [etcd3.pid] : [etcd3.pid, own.pid];
-    return [...loads, ...this.#nodes.pids];
+    return [this.#callers.pid, ...this.#nodes.pids];
   }
 
   get nodePids(): readonly number[] {
@@ -68,24 +44,12 @@ export class EtcdSystem implements System {
     return { pid: this.#nodes.leader.pid, threads: "all" };
   }
 
-  get subjects(): readonly Subject[] {
-    const { etcd3, own } = this.#loads;
-    const takes: Subject["takes"] = ({ operation }) => operations.includes(operation);
-    const throughEtcd3: Subject = {
-      name: "etcd, etcd3",
-      takes,
-      load: (load, durationMs) => loadOf(etcd3, load, durationMs),
-    };
-    if (own === undefined) return [throughEtcd3];
-    const load: Subject["load"] = (...settings) => own.load(...settings);
-    const takesAll: Subject["takes"] = (load) => load.operation === "event" || takes(load);
-    return [{ name: "etcd, own client", takes: takesAll, load }, throughEtcd3];
+  load(load: Load, durationMs: number) {
+    return this.#callers.load(load, durationMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    const { etcd3, own } = this.#loads;
-    own?.end();
-    await endLoadProcess(etcd3);
+    this.#callers.end();
     await this.#nodes[Symbol.asyncDispose]();
   }
 }

@@ -3,24 +3,21 @@ import { EtcdLoad } from "./etcd-load.ts";
 import type { SystemOptions } from "./system.ts";
 
 /**
- * Callers in Go, using plain gRPC or etcd's client. They connect to one member, and are restarted
+ * Callers in Go, using etcd's client. They connect to one member, and are restarted
  * when the leader changes.
  */
 export class GoCallers {
   readonly #program: string;
-  readonly #contract: "etcd" | "d-engine";
   readonly #endpoints: readonly string[];
   readonly #options: Pick<SystemOptions, "keys" | "valueBytes">;
   #running: { readonly member: number; readonly load: EtcdLoad } | undefined;
 
   constructor(
     program: string,
-    contract: "etcd" | "d-engine",
     endpoints: readonly string[],
     options: Pick<SystemOptions, "keys" | "valueBytes">,
   ) {
     this.#program = program;
-    this.#contract = contract;
     this.#endpoints = endpoints;
     this.#options = options;
   }
@@ -34,7 +31,7 @@ export class GoCallers {
     if (this.#running?.member !== member) {
       this.end();
       const endpoint = this.#endpoints[member]!;
-      const started = new EtcdLoad(this.#program, this.#contract, endpoint, this.#options);
+      const started = new EtcdLoad(this.#program, endpoint, this.#options);
       this.#running = { member, load: started };
     }
     try {

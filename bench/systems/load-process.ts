@@ -1,12 +1,9 @@
-/** Generates load on one target. An embedded target runs in this same process. */
+/** Generates load on one target. A node runs in this same process. */
 import { answerRequests } from "../asked-process.ts";
 import { runClosedLoop } from "../load/closed-loop.ts";
-import { runEvents } from "../load/event-load.ts";
 import { fillKeys, prepareKeys } from "../load/keys.ts";
 import { Latencies } from "../load/latencies.ts";
-import { type Load, type LoadFigures, mustExist } from "../load/load.ts";
-import { runLocalReads } from "../load/local-reads.ts";
-import { runOpenLoop } from "../load/open-loop.ts";
+import type { Load, LoadFigures } from "../load/load.ts";
 import type { LoadAnswer, LoadRequest } from "./load-requests.ts";
 import { type Opened, openTarget } from "./open-target.ts";
 
@@ -40,31 +37,12 @@ class LoadedTarget {
   }
 
   async #load(load: Load, durationMs: number): Promise<LoadFigures> {
-    const { readLocal, put, read, isRemote, client } = this.#opened;
-    if (load.operation === "event") {
-      if (client === undefined) throw new Error("the target does not support watches");
-      return await runEvents(client, { ...load, durationMs, valueBytes: this.#valueBytes });
-    }
-    const { operation } = load;
-    if (operation === "local") {
-      if (readLocal === undefined) throw new Error("the target does not support local reads");
-      return await runLocalReads(readLocal, this.#keys, durationMs);
-    }
+    if (load.operation === "event") throw new Error("only etcd's client measures events");
+    const { put, read } = this.#opened;
+    const isPut = load.operation === "put";
     const value = new Uint8Array(this.#valueBytes).fill(0x76);
-    const operate =
-      operation === "put"
-        ? (key: Uint8Array) => put(key, value)
-        : (key: Uint8Array) => read(key, operation);
-    if ("perSecond" in load) {
-      const { perSecond } = load;
-      const wait = isRemote ? "timer" : "turn";
-      const loop = { perSecond, durationMs, wait } as const;
-      const each =
-        operation === "put" ? operate : (key: Uint8Array) => operate(key).then(mustExist);
-      return await runOpenLoop(each, this.#keys, this.#latencies, loop);
-    }
-    const inMemory = !isRemote && (operation === "eventual" || operation === "lease");
-    const loop = { callers: load.callers, durationMs, inMemory, mustFind: operation !== "put" };
+    const operate = isPut ? (key: Uint8Array) => put(key, value) : read;
+    const loop = { callers: load.callers, durationMs, inMemory: false, mustFind: !isPut };
     return await runClosedLoop(operate, this.#keys, this.#latencies, loop);
   }
 }
@@ -73,7 +51,7 @@ let loaded: LoadedTarget | undefined;
 
 answerRequests<LoadRequest, LoadAnswer>(async (request) => {
   if (request.kind === "open") {
-    const opened = await openTarget(request.target, request.valueBytes);
+    const opened = await openTarget(request.target);
     loaded = new LoadedTarget(opened, prepareKeys(request.keys), request.valueBytes);
     return {};
   }

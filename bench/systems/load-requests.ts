@@ -2,19 +2,15 @@ import type { Load, LoadFigures } from "../load/load.ts";
 
 /** Where a load process sends its operations. */
 export type Target =
-  /** The raw limit: a minimal in-process durable store. */
-  | { readonly kind: "raw"; readonly folder: string; readonly segmentBytes: number }
-  /** An embedded engine, either standalone or a member of `initialCluster`. */
+  /** A node with the V8 tuning of `d-engine start`. */
   | {
       readonly kind: "member";
       readonly nodeId: number;
-      readonly initialCluster?: string;
+      readonly initialCluster: string;
       readonly dataDir: string;
       readonly segmentBytes: number;
       /** Whether to serve the etcd API too. */
       readonly etcd?: boolean;
-      /** Apply the V8 tuning of `d-engine start`. Set when all callers are remote. */
-      readonly isServer?: boolean;
     }
   | { readonly kind: "client"; readonly endpoints: readonly string[] }
   | { readonly kind: "etcd3"; readonly endpoint: string };

@@ -1,30 +1,17 @@
 import type { Load, LoadFigures } from "../load/load.ts";
 import type { CountedProcess } from "../machine/kernel-counts.ts";
 
-/** One way of calling a system, measured against the others. */
-export interface Subject {
-  readonly name: SubjectName;
-  takes(load: Load): boolean;
-  load(load: Load, durationMs: number): Promise<LoadFigures>;
-}
-
-export type SubjectName =
-  | "raw limit"
-  | "embedded"
-  | "embedded, follower"
-  | "client"
-  | "Go's gRPC"
-  | "etcd's client"
-  | "etcd, own client"
-  | "etcd, etcd3";
+/** The client that calls d-engine, or etcd with its client. */
+export type SubjectName = "client" | "etcd's client" | "etcd, own client";
 
 /** A system's nodes and the processes that generate load on them. */
 export interface System extends AsyncDisposable {
-  readonly subjects: readonly Subject[];
+  readonly subject: SubjectName;
+  load(load: Load, durationMs: number): Promise<LoadFigures>;
   /** The pids of the nodes and load generators. */
   readonly pids: readonly number[];
-  /** The pids of the nodes alone, if they differ from the load generators. */
-  readonly nodePids?: readonly number[];
+  /** The pids of the nodes alone. */
+  readonly nodePids: readonly number[];
   /** The node that served the last load, if any. */
   readonly asked?: CountedProcess | undefined;
 }

@@ -1,10 +1,9 @@
-// Generates load on etcd through etcd's client, or on d-engine through Go's gRPC library. Reads one
-// JSON request per line, and writes one JSON response per line.
+// Generates load through etcd's client. Reads one JSON request per line, and writes one JSON
+// response per line.
 //
-//	etcd-load etcd|d-engine ENDPOINT KEYS VALUE_BYTES
-//	{"operation": "put" | "linearizable" | "eventual", "callers": 1000, "durationMs": 1000}
-//	{"operation": …, "perSecond": 5000, "durationMs": 1000}, an open loop
-//	{"operation": "event", "watchers": 1000, "durationMs": 1000}, etcd only
+//	etcd-load ENDPOINT KEYS VALUE_BYTES
+//	{"operation": "put" | "linearizable", "callers": 1000, "durationMs": 1000}
+//	{"operation": "event", "watchers": 1000, "durationMs": 1000}
 //	{"operations": 1, "perSecond": 1, "p50Ms": 1, "p90Ms": 1, "p99Ms": 1, "p999Ms": 1, "maxMs": 1}
 package main
 
@@ -29,13 +28,9 @@ const connections = 8
 
 const stride = 7919 // as in keys.ts
 
-const inFlightMax = 2000 // as in open-loop.ts
-
 type request struct {
 	Operation string
-	// Set either Callers for a closed loop, or PerSecond for an open loop.
 	Callers   int
-	PerSecond float64
 	// Watchers is the number of watchers on one key.
 	Watchers   int
 	DurationMs float64
@@ -59,13 +54,12 @@ type loader struct {
 }
 
 func main() {
-	open := map[string]func(endpoint string) (store, error){"etcd": openEtcd, "d-engine": openEngine}
-	if len(os.Args) != 5 || open[os.Args[1]] == nil {
-		fail(fmt.Errorf("usage: etcd-load etcd|d-engine ENDPOINT KEYS VALUE_BYTES"))
+	if len(os.Args) != 4 {
+		fail(fmt.Errorf("usage: etcd-load ENDPOINT KEYS VALUE_BYTES"))
 	}
-	keys, err := strconv.Atoi(os.Args[3])
+	keys, err := strconv.Atoi(os.Args[2])
 	check(err)
-	valueBytes, err := strconv.Atoi(os.Args[4])
+	valueBytes, err := strconv.Atoi(os.Args[3])
 	check(err)
 	l := &loader{value: string(bytes.Repeat([]byte{0x76}, valueBytes))}
 	for i := 0; i < keys; i++ {
@@ -74,7 +68,7 @@ func main() {
 		l.keys = append(l.keys, string(key))
 	}
 	for i := 0; i < connections; i++ {
-		opened, err := open[os.Args[1]](os.Args[2])
+		opened, err := openStore(os.Args[1])
 		check(err)
 		l.stores = append(l.stores, opened)
 	}
@@ -90,9 +84,6 @@ func main() {
 func (l *loader) run(asked request) figures {
 	if asked.Watchers > 0 {
 		return l.runEvents(asked)
-	}
-	if asked.PerSecond > 0 {
-		return l.runOpen(asked)
 	}
 	started := time.Now()
 	until := started.Add(time.Duration(asked.DurationMs * float64(time.Millisecond)))
@@ -120,41 +111,6 @@ func (l *loader) run(asked request) figures {
 	return summarize(all, len(all), elapsed)
 }
 
-// runOpen starts operations at a fixed rate and times each from its scheduled start, as
-// open-loop.ts does. Operations that never started are recorded with their age at the end.
-func (l *loader) runOpen(asked request) figures {
-	count := int(asked.DurationMs * asked.PerSecond / 1000)
-	if count < 1 {
-		count = 1
-	}
-	all := make([]float64, count)
-	started := time.Now()
-	until := started.Add(time.Duration(asked.DurationMs * float64(time.Millisecond)))
-	intended := func(n int) time.Time {
-		return started.Add(time.Duration(float64(n) / asked.PerSecond * float64(time.Second)))
-	}
-	room := make(chan struct{}, inFlightMax)
-	var inFlight sync.WaitGroup
-	begun := 0
-	for ; begun < count && time.Now().Before(until); begun++ {
-		time.Sleep(time.Until(intended(begun)))
-		room <- struct{}{}
-		inFlight.Add(1)
-		go func(n int) {
-			defer inFlight.Done()
-			l.operate(l.stores[n%len(l.stores)], asked.Operation)
-			all[n] = time.Since(intended(n)).Seconds() * 1000
-			<-room
-		}(begun)
-	}
-	for n := begun; n < count; n++ {
-		all[n] = time.Since(intended(n)).Seconds() * 1000
-	}
-	inFlight.Wait()
-	elapsed := math.Max(asked.DurationMs/1000, time.Since(started).Seconds())
-	return summarize(all, begun, elapsed)
-}
-
 func summarize(latencies []float64, operations int, elapsed float64) figures {
 	sort.Float64s(latencies)
 	at := func(share float64) float64 {
@@ -172,8 +128,8 @@ func (l *loader) operate(through store, operation string) {
 	switch operation {
 	case "put":
 		err = through.put(key, l.value)
-	case "linearizable", "eventual":
-		err = through.get(key, operation == "eventual")
+	case "linearizable":
+		err = through.get(key)
 	default:
 		err = fmt.Errorf("no such operation: %s", operation)
 	}
