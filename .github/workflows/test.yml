@@ -41,7 +41,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          # The upgrade tests build earlier releases from their commits.
+          # The compatibility check reads and builds the last release from its commit.
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-node@v5

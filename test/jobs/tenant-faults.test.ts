@@ -21,7 +21,6 @@ const turnMs = 2_000;
 /** A client on the machine of a node, which stands for a process. */
 class ClientSite implements Site {
   readonly library = { queue, transact, isEngineError };
-  readonly isOld = false;
   readonly client;
   readonly random;
   endedAt = Number.POSITIVE_INFINITY;
@@ -114,7 +113,7 @@ class Stage implements Judge {
     const random = cluster.random.split("tenants");
     const terms = { fromMs: 500, toMs: actionsMs, actions: 14, faultsAtMs: [] };
     const now = cluster.clock.wallMs();
-    this.#plan = drawTenantPlan(random, { ...terms, mayUndo: true, mayFillStore: false });
+    this.#plan = drawTenantPlan(random, { ...terms, mayFillStore: false });
     this.#faultsMs = random.pick([0, actionsMs / 2, actionsMs]);
     this.tenants = new Tenants(this.#plan, random, this);
     this.recoveredAt = now + (this.#faultsMs === 0 ? 1_000 : this.#faultsMs + recoveryMs);

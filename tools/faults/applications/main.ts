@@ -17,7 +17,10 @@ blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join("
     jobs: option.integer("number of seeds that run at once", 2),
     machines: option.integer("run only the seeds with this many machines: 1 or 3", undefined),
     lib: option.path("the lib/ to run, instead of this checkout's", undefined),
-    beside: option.path("a lib/ that half of the processes run instead", undefined),
+    beside: option.path(
+      "a lib/ that half of the processes run instead, such as the last release's",
+      undefined,
+    ),
     tenants: option.flag("run a queue with group limits, schedules and deadlines as the only task"),
     rules: option.text("A,B", "judge only these promises"),
     trace: option.flag("run only the first seed, and print what happens"),
@@ -50,7 +53,7 @@ blocks, suspensions and partitions. Fails if a promise is broken: ${RULES.join("
     };
     if (trace) {
       sharing.isEnabled = !isolated;
-      const plan = tenants ? withTenants(drawPlan(seed), libs.length > 1) : drawPlan(seed);
+      const plan = tenants ? withTenants(drawPlan(seed)) : drawPlan(seed);
       progress(JSON.stringify(plan));
       onOutcome(await runPlan(plan, libs, progress));
     } else {

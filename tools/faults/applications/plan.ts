@@ -129,9 +129,9 @@ export function drawPlan(seed: number): Plan {
 
 /**
  * Keeps the machines and faults of a plan, and lets its programs run the tenants' queue. That draws from a
- * stream of its own. `isMixed` says that some processes will run 0.5.0.
+ * stream of its own.
  */
-export function withTenants(plan: Plan, isMixed: boolean): Plan {
+export function withTenants(plan: Plan): Plan {
   const random = new Prng(plan.seed, 200);
   const events = plan.events.map((event) => {
     const isAboutTasks = event.action.kind === "contest" || event.action.kind === "backlog";
@@ -145,7 +145,6 @@ export function withTenants(plan: Plan, isMixed: boolean): Plan {
     toMs: Math.max(fromMs + 12_000, faultsAtMs.at(-1)! + 3_000),
     actions: random.between(10, 30),
     faultsAtMs,
-    mayUndo: !isMixed,
     mayFillStore,
   });
   const programs = plan.programs.map((program): Program => {

@@ -88,7 +88,7 @@ class Run {
     this.#transactions = new Transactions(scene);
     this.#locks = new Locks(scene);
     this.#jobs = new Jobs(scene, () => this.#writes.addedJobs);
-    this.#channels = new Channels(scene, libs.length > 1);
+    this.#channels = new Channels(scene);
     this.#tenants =
       plan.tenants &&
       new TenantSites(scene, plan, plan.tenants, ({ program }) => this.#supervisorOf(program));

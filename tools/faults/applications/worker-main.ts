@@ -7,5 +7,5 @@ const [tasks, ...libs] = process.argv.slice(2);
 
 serveSeeds((seed) => {
   const plan = drawPlan(seed);
-  return runPlan(tasks === "tenants" ? withTenants(plan, libs.length > 1) : plan, libs);
+  return runPlan(tasks === "tenants" ? withTenants(plan) : plan, libs);
 });

@@ -1,5 +1,5 @@
 import { type Evidence, nameOf, timeOf } from "./evidence.ts";
-import { isFinished, isUndoing, type State, type StoredJob } from "./timeline.ts";
+import { isFinished, isUndoing, type StoredJob } from "./timeline.ts";
 
 const DEADLINE_ERROR = "DeadlineExceededError";
 /** A worker waits this long for a handler that it has aborted. */
@@ -10,7 +10,6 @@ export function checkDeadlines(evidence: Evidence): void {
   checkRuns(evidence);
   checkFinishes(evidence);
   checkUndos(evidence);
-  checkRefusals(evidence);
   evidence.checkOverdue("deadlines", function* (state, at) {
     for (const job of state.jobs.values()) {
       const { deadline = Infinity } = job.record;
@@ -24,12 +23,11 @@ export function checkDeadlines(evidence: Evidence): void {
 /** Says what is left to do about an unfinished job whose deadline has passed, if a worker could do it. */
 function lateness(evidence: Evidence, job: StoredJob, at: number) {
   const { claim } = job;
-  const hasNewWorker = evidence.hasNewWorker(at);
-  if (claim === undefined) return hasNewWorker ? `is ${job.record.state}` : undefined;
+  if (claim === undefined) return evidence.hasWorker(at) ? `is ${job.record.state}` : undefined;
   const { run, isAbandoned } = evidence.claimOf({ id: job.id, token: claim.token });
   // The job of a dead worker waits for the end of its lease, and a commit may wait for free space.
   if (run === undefined || isAbandoned) return;
-  if ((run.end?.at ?? Infinity) <= at || (run.site.isOld && !hasNewWorker)) return;
+  if ((run.end?.at ?? Infinity) <= at) return;
   const { at: abortedAt = Infinity } = run.abort ?? {};
   if (at < abortedAt) return "runs without an abort";
   return at > abortedAt + abortGraceMs ? "stays active" : undefined;
@@ -40,7 +38,6 @@ function checkRuns(evidence: Evidence): void {
   for (const run of journal.runs) {
     const { job } = evidence.claimOf(run);
     const { deadline } = job.record;
-    if (run.site.isOld) continue;
     if (run.deadline !== deadline)
       judge.report("deadlines", `${nameOf(job)} sees the deadline ${run.deadline}`);
     if (run.startedAt >= (deadline ?? Infinity) + 1 && !isUndoing(job))
@@ -66,7 +63,7 @@ function checkFinishes(evidence: Evidence): void {
       const isInTime = run?.end?.hasReturned && run.end.at < deadline - 1;
       if (isInTime && !isUndoing(before))
         judge.report("deadlines", `${what}, although its handler returned in time`);
-    } else if (run && !run.site.isOld && !isUndoing(before)) {
+    } else if (run && !isUndoing(before)) {
       // A crash is noticed long after it has happened.
       const hasCrashed = after.record.crashes !== before.record.crashes;
       if (!hasCrashed && (run.end?.at ?? finishedAt!) >= deadline + 1)
@@ -94,25 +91,5 @@ function checkUndos({ moments, journal, judge }: Evidence): void {
         if (!isOwed) judge.report("deadlines", `${what}, completed without its step`);
       } else if (isOwed) judge.report("deadlines", `${what} without its undo`);
     }
-  }
-}
-
-/** Checks that an add with a deadline is refused if, and only if, all workers are older. */
-function checkRefusals({ moments, journal, judge }: Evidence): void {
-  const areAllOld = ({ workers }: State) =>
-    workers.size > 0 && workers.values().every(({ isOld }) => isOld);
-  for (const { site, subject, sentAt, end } of journal.adds) {
-    if (end === undefined || site.isOld) continue;
-    const hasDeadline = subject.some(({ deadlineInMs }) => deadlineInMs !== undefined);
-    const states = moments
-      .filter(({ at }) => at >= sentAt && journal.calmMs(end.at, at) < 500)
-      .map(({ after }) => after);
-    states.push((moments.findLast(({ at }) => at < sentAt) ?? moments[0]!).after);
-    const what = `the add of ${subject[0]!.script.name}`;
-    if (end.code === "VERSION_MISMATCH") {
-      judge.count("deadlines refused for older workers");
-      if (!hasDeadline || !states.some(areAllOld)) judge.report("deadlines", `${what} is refused`);
-    } else if (hasDeadline && end.outcome === "done" && states.every(areAllOld))
-      judge.report("deadlines", `${what} has a deadline, although all workers are older`);
   }
 }

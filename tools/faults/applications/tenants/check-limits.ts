@@ -22,11 +22,9 @@ export function isInProgress(job: StoredJob): boolean {
 
 function checkClaims({ claims, judge }: Evidence): void {
   for (const { job, moment } of claims) {
-    const { config, workers, jobs } = moment.after;
+    const { config, jobs } = moment.after;
     const what = `${nameOf(job)} is claimed at revision ${moment.revision}`;
     if (config.isPaused) judge.report("limits", `${what}, in a paused queue`);
-    if (config.groupRate && workers.get(job.claim!.worker)?.isOld)
-      judge.report("limits", `${what} by an older worker, although groups have a rate`);
     const active = [...jobs.values()].filter(({ claim }) => claim).length;
     if (active > (config.concurrency ?? active))
       judge.report("limits", `${what}, beyond the queue's concurrency`);
@@ -92,11 +90,11 @@ function checkOverlaps(evidence: Evidence, limits: ReadonlyMap<Claimed, number>)
   }
 }
 
-/** A closing worker that runs out of time does not wait for its handlers. Nor does 0.5.0 after a timeout. */
+/** A closing worker that runs out of time does not wait for its handlers. */
 function isGivenUp({ workers }: Journal, { site, abort, startedAt }: Run, at: number): boolean {
   const worker = workers.findLast((one) => one.site === site && one.openedAt <= startedAt)!;
   if (site.endedAt <= at || worker.givesUpAt <= at) return true;
-  if (abort?.code === "CLOSED" || (site.isOld && abort?.code === "WAIT_TIMEOUT")) return true;
+  if (abort?.code === "CLOSED") return true;
   return abort !== undefined && at - abort.at >= abortGraceMs - 1;
 }
 

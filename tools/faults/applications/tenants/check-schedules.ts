@@ -30,9 +30,8 @@ export function checkSchedules(evidence: Evidence): void {
   }
   for (const run of journal.runs) {
     const { job } = evidence.claimOf(run);
-    if (!run.site.isOld && !isDeepStrictEqual(run.schedule, job.record.schedule))
+    if (!isDeepStrictEqual(run.schedule, job.record.schedule))
       judge.report("schedules", `${nameOf(job)} sees the schedule ${JSON.stringify(run.schedule)}`);
-    if (run.site.isOld && job.record.schedule) judge.count("scheduled jobs of older workers");
   }
 }
 
@@ -47,7 +46,7 @@ function obstaclesOf(evidence: Evidence): { certain: Period[]; possible: Period[
   };
   let last: { at: number; isFull: boolean; hasWorker: boolean } | undefined;
   for (const { state, at } of evidence.samples()) {
-    const hasWorker = evidence.hasNewWorker(at);
+    const hasWorker = evidence.hasWorker(at);
     if (last?.isFull) extend(full, last.at, at);
     if (last && !(last.hasWorker && hasWorker)) extend(unstaffed, last.at, at);
     const open = [...state.jobs.values()].filter((job) => !isFinished(job)).length;
@@ -56,11 +55,9 @@ function obstaclesOf(evidence: Evidence): { certain: Period[]; possible: Period[
   const refused = [...full, ...journal.fillings].map(({ from, to }) => {
     return { from, to: to + Math.min(retryMsMax, 2 * (to - from)) };
   });
-  const lives = journal.workers
-    .filter(({ site }) => !site.isOld)
-    .map(({ site, openedAt, closedAt }) => {
-      return { from: openedAt, to: Math.min(closedAt, site.endedAt) };
-    });
+  const lives = journal.workers.map(({ site, openedAt, closedAt }) => {
+    return { from: openedAt, to: Math.min(closedAt, site.endedAt) };
+  });
   const gaps = [0, ...lives.map(({ to }) => to)]
     .filter((from) => !lives.some((life) => life.from <= from && from < life.to))
     .map((from) => {

@@ -27,7 +27,6 @@ export function checkSequence(evidence: Evidence): void {
         if (second.claimed.moment.revision < first.claimed.moment.revision)
           judge.report("sequence", `the claim of ${what}`);
         if (!first.run || !second.run || first.run.step < second.run.step) continue;
-        if (hasOlderProcess(evidence, first, second)) continue;
         // Such a claim leaves no `starting` key, which a higher limit would need.
         const wasAlone = first.claimed.moment.after.config.groupConcurrency === 1;
         if (wasAlone && wasRaised(evidence, first, second)) judge.count("starts passed at a raise");
@@ -51,14 +50,6 @@ function entrantsOf(evidence: Evidence): Map<string, Entrant> {
     entrants.set(job.script.name, isEarlier ? { ...known, run } : known);
   }
   return entrants;
-}
-
-/** A process of 0.5.0 that adds, cancels or runs a job admits the next one without waiting for a start. */
-function hasOlderProcess({ journal }: Evidence, first: Entrant, second: Entrant): boolean {
-  const [from, to] = [first.claimed.job.record.addedAt, second.claimed.moment.at];
-  return journal.sites.some(
-    ({ site, joinedAt }) => site.isOld && joinedAt <= to && from <= site.endedAt,
-  );
 }
 
 function wasRaised({ moments }: Evidence, first: Entrant, second: Entrant): boolean {

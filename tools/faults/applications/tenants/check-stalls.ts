@@ -61,9 +61,7 @@ function* dueChores(evidence: Evidence, state: State, open: readonly StoredJob[]
 
 function hasRoom({ journal }: Evidence, { config }: State, open: readonly StoredJob[], at: number) {
   if (config.isPaused) return false;
-  const holdsOlder = config.groupRate !== undefined || at < (config.olderHeldUntil ?? 0);
-  const workers = journal.workersAt(at).filter(({ site }) => !(site.isOld && holdsOlder));
-  const slots = workers.reduce((sum, worker) => sum + worker.slots, 0);
+  const slots = journal.workersAt(at).reduce((sum, worker) => sum + worker.slots, 0);
   return open.filter(({ claim }) => claim).length < Math.min(slots, config.concurrency ?? slots);
 }
 

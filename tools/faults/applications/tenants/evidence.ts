@@ -110,9 +110,9 @@ export class Evidence {
     }
   }
 
-  /** Whether a worker of this release should be doing the queue's chores. */
-  hasNewWorker(at: number): boolean {
-    return this.journal.workersAt(at).some(({ site }) => !site.isOld);
+  /** Whether a worker should be doing the queue's chores. */
+  hasWorker(at: number): boolean {
+    return this.journal.workersAt(at).length > 0;
   }
 }
 

@@ -14,9 +14,9 @@ export interface Receipt {
 
 export const PLANNED_FAILURE = "the script fails this attempt";
 
-/** Returns the options with which a site adds a job. An older one knows no deadlines. */
+/** Returns the options with which a site adds a job. */
 export function optionsOf(site: Site, { options, deadlineInMs }: PlannedJob): JobOptions {
-  if (site.isOld || deadlineInMs === undefined) return options;
+  if (deadlineInMs === undefined) return options;
   return { ...options, deadline: new Date(site.now() + deadlineInMs) };
 }
 

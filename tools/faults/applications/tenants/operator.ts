@@ -6,8 +6,8 @@ import { FILLER, type Recorder } from "./recorder.ts";
 import { type CallEnd, QUEUE_NAME, type Site } from "./site.ts";
 import type { PlannedJob, PlannedSchedule, ScheduleChange, Script } from "./tenant-plan.ts";
 
-/** The refusals of a full store, of a full queue, and of a queue whose workers are all older. */
-const refusals = ["DISK_FULL", "RATE_LIMITED", "VERSION_MISMATCH"];
+/** The refusals of a full store and of a full queue. */
+const refusals = ["DISK_FULL", "RATE_LIMITED"];
 const filler = new Uint8Array(50_000);
 
 export function cronOf({ everySeconds }: PlannedSchedule): string {

@@ -18,8 +18,6 @@ export interface Site {
     Pick<typeof import("d-engine/coordination"), "transact"> &
     Pick<typeof import("d-engine/jobs"), "queue">;
   readonly client: EngineClient;
-  /** Whether it runs 0.5.0. */
-  readonly isOld: boolean;
   readonly random: Prng;
   /** Whether it has neither ended nor begun to stop. */
   readonly isRunning: boolean;

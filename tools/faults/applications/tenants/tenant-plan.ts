@@ -82,8 +82,6 @@ export interface TenantTerms {
   readonly actions: number;
   /** The times of planned faults. Some actions come just before them. */
   readonly faultsAtMs: readonly number[];
-  /** Workers of 0.5.0 cannot run a job with `undo`. */
-  readonly mayUndo: boolean;
   readonly mayFillStore: boolean;
 }
 
@@ -130,7 +128,7 @@ class Drawer {
   readonly #schedules = new Map<string, PlannedSchedule>();
   #jobs = 0;
 
-  constructor(random: Prng, { mayUndo, mayFillStore }: TenantTerms) {
+  constructor(random: Prng, { mayFillStore }: TenantTerms) {
     const maybe = (value: number, chance = 0.6) => (random.chance(chance) ? value : 0);
     this.#random = random;
     this.#groups = groups.slice(0, random.between(1, groups.length));
@@ -142,7 +140,7 @@ class Drawer {
       children: maybe(0.15),
       wait: maybe(0.2),
       failure: maybe(0.25),
-      undo: mayUndo ? maybe(0.3) : 0,
+      undo: maybe(0.3),
       long: maybe(0.12),
       kill: maybe(0.04, 0.4),
     };

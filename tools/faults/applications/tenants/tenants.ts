@@ -49,15 +49,14 @@ export class Tenants {
   async join(site: Site): Promise<void> {
     const operator = this.#enter(site);
     if (site.random.chance(this.#plan.workerShare)) this.#work(operator);
-    if (site.isOld || this.#isConfigured) return;
+    if (this.#isConfigured) return;
     const { outcome } = await operator.configure(this.#plan.settings);
     this.#isConfigured ||= outcome === "done";
   }
 
-  /** Lets a running process carry out an action. Those of 0.5.0 only add, cancel and work. */
+  /** Lets a running process carry out an action. */
   act(action: TenantAction): void {
-    const isForAll = /^(add|cancel|close)/.test(action.kind);
-    const able = this.#operators.filter(({ site }) => site.isRunning && (isForAll || !site.isOld));
+    const able = this.#operators.filter(({ site }) => site.isRunning);
     if (able.length === 0) return;
     for (const operator of action.kind === "closeAllWorkers" ? able : [this.#random.pick(able)]) {
       operator.site.start(async () => {
@@ -66,14 +65,13 @@ export class Tenants {
     }
   }
 
-  /** Lets a new process of this release empty the queue, and then judges the run. Faults must be over. */
+  /** Lets a new process empty the queue, and then judges the run. Faults must be over. */
   async finish(site: Site): Promise<void> {
     const operator = this.#enter(site);
     const { jobs } = operator;
     const isDone = await this.#liftObstacles(operator);
     if (!isDone) return this.#judge.report("stall", "the queue cannot be configured at the end");
-    const hasNewWorker = this.journal.workersAt(site.now()).some((one) => !one.site.isOld);
-    if (!hasNewWorker) this.#work(operator);
+    if (this.journal.workersAt(site.now()).length === 0) this.#work(operator);
     const endAt = site.now() + drainMsMax;
     let open = 1;
     while (open > 0 && site.now() < endAt) {

@@ -19,7 +19,6 @@ export interface Config {
   readonly groupConcurrency: number;
   readonly groupRate?: Rate;
   readonly jobsMax: number;
-  readonly olderHeldUntil?: number;
 }
 
 export interface JobRecord {
@@ -67,8 +66,8 @@ export interface StoredSchedule {
 export interface State {
   readonly config: Config;
   readonly jobs: ReadonlyMap<string, StoredJob>;
-  /** Whether each registered worker is of 0.5.0. */
-  readonly workers: ReadonlyMap<string, { readonly isOld: boolean }>;
+  /** The records of the registered workers. */
+  readonly workers: ReadonlyMap<string, object>;
   readonly schedules: ReadonlyMap<string, StoredSchedule>;
 }
 
@@ -111,10 +110,7 @@ export function replay(commits: readonly Commit[]): Moment[] {
         const [record, script] = [read<JobRecord>(`job/${id}`), read<Script>(`data/${id}`)];
         return record && { id, script, record, claim: read<Claim>(`open/active/${id}`) };
       }),
-      workers: updated(before.workers, workerIds, (id) => {
-        const card = read<{ readonly undoes?: true }>(`live/worker/${id}`);
-        return card && { isOld: !card.undoes };
-      }),
+      workers: updated(before.workers, workerIds, (id) => read<object>(`live/worker/${id}`)),
       schedules: updated(before.schedules, scheduleIds, (id) => {
         const record = read<StoredSchedule>(`schedule/${id}`);
         return record && { ...record, name: read<Script>(`template/${id}`).name };

@@ -1,4 +1,3 @@
-import type { EngineError } from "d-engine";
 import type { AppProcess, Result } from "../app-process.ts";
 import type { Scene } from "../scene.ts";
 
@@ -25,15 +24,12 @@ interface Listener {
 /** Publishes and subscribes, and checks that no message is repeated, reordered or lost in silence. */
 export class Channels {
   readonly #scene: Scene;
-  /** Whether some processes run a build that may have no channels. */
-  readonly #isMixed: boolean;
   readonly #messages: Message[] = [];
   readonly #listeners: Listener[] = [];
   #steps = 0;
 
-  constructor(scene: Scene, isMixed: boolean) {
+  constructor(scene: Scene) {
     this.#scene = scene;
-    this.#isMixed = isMixed;
   }
 
   async run(process: AppProcess): Promise<void> {
@@ -112,7 +108,7 @@ export class Channels {
     const timeoutMs = random.chance(0.05) ? Math.ceil(random.logUniform(0.5, 2_000)) : undefined;
     const options = timeoutMs === undefined ? undefined : { timeoutMs };
     const call = process.library.channel(process.client, name).publish(id, options);
-    const mayFail = (error: EngineError) => options !== undefined || this.#isOutdated(error);
+    const mayFail = () => options !== undefined;
     process.note(`publishes message ${id}`);
     message.outcome = (await process.attempt(`message ${id}`, call, { mayFail })).outcome;
     process.note(`message ${id} is ${message.outcome}`);
@@ -125,8 +121,7 @@ export class Channels {
       const name = random.pick([...names, "chat/"]);
       const channel = process.library.channel<number>(process.client, name);
       const call = channel.subscribe({ prefix: name === "chat/" });
-      const mayFail = (error: EngineError) => this.#isOutdated(error);
-      const { value: subscription } = await process.attempt("subscribe", call, { mayFail });
+      const { value: subscription } = await process.attempt("subscribe", call);
       if (subscription === undefined) continue;
       const listener: Listener = { process, name, step: ++this.#steps, events: [], isOpen: true };
       this.#listeners.push(listener);
@@ -142,9 +137,5 @@ export class Channels {
       if (listener.isOpen && process.mustWork)
         this.#scene.report("progress", `a subscription of ${process.name} has ended`);
     } while (process.isActive && (await process.idle(200)));
-  }
-
-  #isOutdated({ code }: EngineError): boolean {
-    return this.#isMixed && code === "VERSION_MISMATCH";
   }
 }

@@ -75,7 +75,6 @@ class ProcessSite implements Site {
   readonly name: string;
   readonly library: Site["library"];
   readonly client: EngineClient;
-  readonly isOld: boolean;
   readonly random: Prng;
   readonly #process: AppProcess;
   readonly #supervisor: Supervisor;
@@ -85,7 +84,6 @@ class ProcessSite implements Site {
     this.name = process.name;
     this.library = process.library;
     this.client = process.client;
-    this.isOld = !("schedule" in process.library.Queue.prototype);
     this.random = process.system.random;
     this.#process = process;
     this.#supervisor = supervisor;

@@ -1,11 +1,9 @@
 /**
  * Runs one host's clients until stdin closes, and prints each finished operation as a JSON line.
  */
-import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { pathToFileURL } from "node:url";
 import * as presentBuild from "d-engine/client";
 import { isEngineError } from "d-engine/client";
 import { Prng } from "../../../harness/index.ts";
@@ -25,10 +23,8 @@ const clients = Array.from({ length: options.clients }, (_, at) =>
   run(at + 1, random.split(`${at}`), presentBuild),
 );
 if (options.olderRoot !== undefined) {
-  const shipped = join(options.olderRoot, "lib", "client.cjs");
-  const { resolve } = createRequire(join(options.olderRoot, "package.json"));
-  const module = pathToFileURL(existsSync(shipped) ? shipped : resolve("@d-engine/client"));
-  const olderBuild = (await import(module.href)) as ClientBuild;
+  const require = createRequire(join(options.olderRoot, "package.json"));
+  const olderBuild = require("d-engine/client") as ClientBuild;
   for (let number = 1; number <= options.clients; number++) {
     // `VersionCoverage` uses this name to count the responses that older clients received.
     const name = `${options.name}.older-${isSession(number) ? "session" : "calls"}-${number}`;

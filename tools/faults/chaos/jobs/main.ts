@@ -1,26 +1,18 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import {
-  option,
-  progress,
-  ROOT,
-  runTool,
-  UsageError,
-  type ValuesOf,
-} from "../../../harness/index.ts";
+import { option, ROOT, runTool, UsageError, type ValuesOf } from "../../../harness/index.ts";
 import { playRounds, type Round } from "../play-rounds.ts";
-import { buildOf, commitOf } from "../versions/old-build.ts";
 import { ALL_ROUNDS, roundOptions, runAnyRound } from "./any-round.ts";
 import { JUDGED_MINUTES_MIN } from "./application/application-plan.ts";
 import { playApplication, reportApplication } from "./application/play-application.ts";
-import { APIS, ROUNDS, replayCommand } from "./plan.ts";
+import { APIS, replayCommand } from "./plan.ts";
 
 const about = `Runs jobs through queue() and BullMQ in processes that share a directory, and kills and blocks
 those processes. Payloads, results and errors range from 0 bytes to beyond the limit. Each seed has
 four rounds for each API: one with room, and one each in which the backlog, the results and the
 errors fill the store. Every job must run with its data, finish once, and leave no keys behind.
 
-With --old, these further rounds run only if --round names them. The last three need queue().
+These further rounds follow. The last three need queue().
 
   pool      The host's thread pool is saturated. Writes, jobs and a lock must go on.
   expiry    Up to 400,000 keys expire at once. Lists and jobs must not wait for their removal.
@@ -42,15 +34,13 @@ const options = {
   round: option.choice(`only one of ${roundNames.join(", ")}`, roundNames, undefined),
   quick: option.flag("run fewer jobs and faults, and no block of 12 to 35 s"),
   build: option.path("test another built checkout", undefined),
-  old: option.text("REVISION", "test a commit of this repository, built once in the data folder"),
   dir: option.path("folder for data and journals, kept after a failure", ".chaos"),
   judge: option.path("judge the folder of an earlier round application instead", undefined),
 };
 type Values = ValuesOf<typeof options>;
 
-function check({ seeds, minutes, api, round, quick, build, old, judge }: Values): void {
+function check({ seeds, minutes, api, round, quick, build, judge }: Values): void {
   if (seeds && minutes) throw new UsageError("pass either --seeds or --minutes");
-  if (build && old) throw new UsageError("pass either --build or --old");
   if (build && !existsSync(join(build, "lib", "jobs.cjs")))
     throw new UsageError(`--build must be a built checkout, but ${build} has no lib/jobs.cjs`);
   if (judge && !existsSync(join(judge, "journal.jsonl")))
@@ -65,19 +55,11 @@ function check({ seeds, minutes, api, round, quick, build, old, judge }: Values)
     throw new UsageError(`the round ${round} needs --api queue`);
 }
 
-async function buildUnderTest({ build = ROOT, old, dir }: Values): Promise<string> {
-  if (old === undefined) return build;
-  const commit = await commitOf(old, ROOT);
-  progress(`building ${commit} unless it is cached …`);
-  return (await buildOf(commit, { root: ROOT, folder: join(dir, "versions") })).root;
-}
-
 function* roundsOf(values: Values, build: string): Generator<Round> {
-  const { seeds = 1, minutes, old, dir } = values;
+  const { seeds = 1, minutes, dir } = values;
   const endMs = minutes && performance.now() + minutes * 60_000;
-  const usual = old ? ROUNDS : ALL_ROUNDS;
-  const rounds = values.round ? ALL_ROUNDS.filter((one) => one === values.round) : usual;
-  const target = old ? ` --old ${old}` : values.build ? ` --build ${build}` : "";
+  const rounds = values.round ? ALL_ROUNDS.filter((one) => one === values.round) : ALL_ROUNDS;
+  const target = values.build ? ` --build ${build}` : "";
   for (
     let seed = values.seed;
     endMs ? performance.now() < endMs : seed < values.seed + seeds;
@@ -106,9 +88,8 @@ await runTool({
   options,
   async main(values) {
     check(values);
-    const { judge, round, seed, minutes = 1, dir } = values;
+    const { judge, round, seed, minutes = 1, build = ROOT, dir } = values;
     if (judge !== undefined) return reportApplication(judge);
-    const build = await buildUnderTest(values);
     if (round === "application")
       return await playApplication({ round, seed, minutes }, { build, dir });
     return await playRounds(roundsOf(values, build));

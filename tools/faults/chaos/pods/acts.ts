@@ -22,7 +22,7 @@ export const POD_ACTS = {
    * listening.
    */
   together: ({ pods, gaps }) => replaceAll(pods, gaps),
-  /** Upgrades from the first release's per-pod settings to this version's single configuration. */
+  /** Upgrades from the last release to this checkout. */
   upgrade: async ({ pods, today }) => {
     pods.template = today;
     await inTurn((pod) => replace(pods, pod));

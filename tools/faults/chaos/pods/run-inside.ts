@@ -11,14 +11,14 @@ import { IN_TURN, POD_ACTS, type PodAct } from "./acts.ts";
 import { DnsServer } from "./dns-server.ts";
 import { PODS, PodSet, type PodTemplate, SEARCH_DOMAINS } from "./pod-set.ts";
 import { ServiceGaps } from "./service-gaps.ts";
-import { firstManifest, oneConfiguration } from "./templates.ts";
+import { oneConfiguration } from "./templates.ts";
 
 export interface InsideOptions {
   /** The pod operations ("acts") to perform, in order. */
   readonly acts: readonly PodAct[];
   /** The checkout whose nodes are tested. */
   readonly root: string;
-  /** A build of the first release, which the pods run until they are upgraded. */
+  /** A build of the last release, which the pods run until they are upgraded. */
   readonly olderRoot?: string | undefined;
   /** Holds logs and the history. */
   readonly folder: string;
@@ -75,7 +75,7 @@ export class InsideRun {
       network,
       dns,
       folder,
-      template: olderRoot === undefined ? this.#template : firstManifest(olderRoot),
+      template: olderRoot === undefined ? this.#template : { ...this.#template, root: olderRoot },
       onUnexpectedEnd: (problem) => this.#violations.push(problem),
     });
     try {

@@ -1,66 +1,63 @@
-import { execFile } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
-import type { NodeBuild } from "../chaos-cluster.ts";
+import { progress, ROOT } from "../../../harness/index.ts";
 import { haveSameDependencies, shareInstalled } from "./share-installed.ts";
 
 const run = promisify(execFile);
 const lockFile = "package-lock.json";
-const doneName = ".built";
 
-/** Resolves a revision to its full commit hash. Rejects if this clone does not have it. */
-export async function commitOf(revision: string, root: string): Promise<string> {
-  const asked = ["rev-parse", "--verify", "--end-of-options", `${revision}^{commit}`];
-  return (await run("git", asked, { cwd: root })).stdout.trim();
+// By its full path, which is the same from the source and from the compiled file.
+const releases = pathToFileURL(join(ROOT, "tools", "checks", "compatibility", "releases.mjs"));
+export const LAST_RELEASE: { readonly version: string; readonly commit: string } = (
+  await import(releases.href)
+).RELEASES.at(-1);
+
+/** Why a test that needs the last release is skipped. */
+export const MISSING_COMMIT = `this clone does not have commit ${LAST_RELEASE.commit}; run git fetch --unshallow`;
+
+/** Returns the full hash of the last release's commit, or `undefined` if this clone does not have it. */
+export function findLastRelease(): string | undefined {
+  const args = ["rev-parse", "--quiet", "--verify", `${LAST_RELEASE.commit}^{commit}`];
+  const { status, stdout, error } = spawnSync("git", args, { cwd: ROOT, encoding: "utf8" });
+  if (error !== undefined) throw error;
+  return status === 0 ? stdout.trim() : undefined;
 }
 
 /**
- * Installs and builds an earlier commit in its own folder, which is cached. Rejects if the build
- * fails.
+ * Installs and builds the last release in `.chaos/versions`, unless it is there already. Rejects if the
+ * build fails.
+ *
+ * @returns the root of that checkout, or `undefined` if this clone does not have the commit
  */
-export async function buildOf(
-  commit: string,
-  { root, folder }: { readonly root: string; readonly folder: string },
-): Promise<NodeBuild> {
-  const checkout = join(folder, commit);
-  const lock = (await run("git", ["show", `${commit}:${lockFile}`], { cwd: root })).stdout;
-  const installed = await findInstalled(lock, root, folder);
+export async function buildLastRelease(): Promise<string | undefined> {
+  const commit = findLastRelease();
+  if (commit === undefined) return undefined;
+  const checkout = join(ROOT, ".chaos", "versions", commit);
+  const lock = (await run("git", ["show", `${commit}:${lockFile}`], { cwd: ROOT })).stdout;
+  const shares = haveSameDependencies(lock, await readFile(join(ROOT, lockFile), "utf8"));
   // Written last, in case the build is interrupted. A build that shares our node_modules becomes
   // invalid when our dependencies change.
-  const doneFile = join(checkout, doneName);
-  const sharing = installed === root ? "shares" : `shares ${installed}`;
-  const done = await readFile(doneFile, "utf8").catch(() => undefined);
-  if (done === "alone" || done === sharing) return { root: checkout };
+  const doneFile = join(checkout, ".built");
+  const done = existsSync(doneFile) ? await readFile(doneFile, "utf8") : undefined;
+  if (done === "alone" || (done === "shares" && shares)) return checkout;
 
+  progress(`building ${LAST_RELEASE.version} in ${checkout} …`);
   await rm(checkout, { recursive: true, force: true });
   await mkdir(checkout, { recursive: true });
-  const archive = join(folder, `${commit}.tar`);
-  await run("git", ["archive", "--output", archive, commit], { cwd: root });
+  const archive = `${checkout}.tar`;
+  await run("git", ["archive", "--output", archive, commit], { cwd: ROOT });
   await run("tar", ["-xf", archive, "-C", checkout]);
   await rm(archive);
-  if (installed !== undefined) await shareInstalled(installed, checkout, lock);
+  if (shares) await shareInstalled(ROOT, checkout, lock);
   // The commit's own CI has checked its types, which takes half of the build's time.
   const config = join(checkout, "tsconfig.base.json");
   const options = await readFile(config, "utf8");
   await writeFile(config, options.replace('"compilerOptions": {', '$& "noCheck": true,'));
-  // Up to 0.2.0 the script was directly in `tools`.
-  const tools = existsSync(join(checkout, "tools", "build")) ? join("tools", "build") : "tools";
-  await run(process.execPath, [join(tools, "ensure-built.mjs")], { cwd: checkout });
-  await writeFile(doneFile, installed === undefined ? "alone" : sharing);
-  return { root: checkout };
-}
-
-/** Finds a checkout that has installed what `lock` needs: this one, or an earlier build. */
-async function findInstalled(lock: string, root: string, folder: string) {
-  const fits = async (checkout: string) =>
-    haveSameDependencies(lock, await readFile(join(checkout, lockFile), "utf8"));
-  if (await fits(root)) return root;
-  for (const name of existsSync(folder) ? (await readdir(folder)).sort() : []) {
-    const [checkout, doneFile] = [join(folder, name), join(folder, name, doneName)];
-    const hasInstalled = existsSync(doneFile) && (await readFile(doneFile, "utf8")) === "alone";
-    if (hasInstalled && (await fits(checkout))) return checkout;
-  }
-  return undefined;
+  await run(process.execPath, [join("tools", "build", "ensure-built.mjs")], { cwd: checkout });
+  await writeFile(doneFile, shares ? "shares" : "alone");
+  return checkout;
 }

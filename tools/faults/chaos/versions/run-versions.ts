@@ -1,8 +1,6 @@
 import { readFileSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
-import { connect, isEngineError } from "d-engine/client";
 import { DIRECTORY_FORMAT } from "../../../../src/store/storage/directory/identity-file.ts";
 import { Prng, retried, until } from "../../../harness/index.ts";
 import { ChaosCluster, type NodeBuild } from "../chaos-cluster.ts";
@@ -38,9 +36,7 @@ export interface VersionsOptions {
 export interface VersionsReport extends CoverageCounts {
   readonly seed: number;
   readonly seconds: number;
-  /** The error for using a new feature while an older node was still a member. */
-  readonly refusedWhileMixed: string | undefined;
-  /** The older version's error when it was restarted after the conversion or a new feature. */
+  /** The older version's error when it was restarted after the conversion. */
   readonly refusedToGoBack: string | undefined;
   readonly answered: number;
   readonly unknown: number;
@@ -52,8 +48,6 @@ const nodeCount = 3;
 const thinkMsMax = 80;
 const timeoutMs = 120_000;
 const callTimeoutMs = 5_000;
-const handshakeTimeoutMs = 15_000;
-const pollMs = 100;
 const errorCharsMax = 600;
 /**
  * Short logs, so that a briefly stopped node needs a snapshot. Both versions must support these.
@@ -72,8 +66,8 @@ const installedMessage = /^state replaced by the snapshot /;
 
 /**
  * Upgrades three nodes one by one under load, with one downgrade along the way. The directories must
- * keep their format until the last node is upgraded. Then uses a feature that the older version
- * lacks, checks that a downgrade is now refused, and compares the members.
+ * keep their format until the last node is upgraded. If they are converted then, a downgrade must be
+ * refused. Compares the members at the end.
  */
 export async function runVersions(options: VersionsOptions): Promise<VersionsReport> {
   await mkdir(options.folder, { recursive: true });
@@ -95,7 +89,6 @@ class VersionsRun {
   readonly #purges = new Map<Host, number>();
   readonly #installs = new Map<Host, number>();
   readonly #coverage = new VersionCoverage();
-  #refusedWhileMixed: string | undefined;
   #refusedToGoBack: string | undefined;
 
   constructor(options: VersionsOptions) {
@@ -153,7 +146,6 @@ class VersionsRun {
     return {
       seed: this.#options.seed,
       seconds: Math.round(Number(process.hrtime.bigint() - this.#startNs) / 1e9),
-      refusedWhileMixed: this.#refusedWhileMixed,
       refusedToGoBack: this.#refusedToGoBack,
       answered: count("ok"),
       unknown: count("unknown"),
@@ -179,7 +171,6 @@ class VersionsRun {
     await this.#lead(cluster, network, first);
     await this.#waitForCoverage(history);
     if (thorough) await replace(second, older, true);
-    this.#refusedWhileMixed = await this.#useNewFeature(cluster, network, first);
     await replace(second, present);
     const downgradeAndReturn = async (): Promise<void> => {
       await replace(second, older);
@@ -192,33 +183,14 @@ class VersionsRun {
       throw new Error(`node ${changed} converted its directory before all nodes were upgraded`);
     }
     await replace(third, present);
-    const converts = olderFormat < DIRECTORY_FORMAT;
-    if (converts) {
+    if (olderFormat < DIRECTORY_FORMAT) {
       await until(`every directory to have format ${DIRECTORY_FORMAT}`, () =>
         cluster.nodes.every((node) => formatOf(cluster, node) === DIRECTORY_FORMAT),
       );
-    } else if (thorough) {
-      // With the same format, it must also work until a new feature has been used.
-      await downgradeAndReturn();
-    }
-    if (this.#refusedWhileMixed !== undefined) await this.#awaitNewFeature(cluster, network, first);
-    if (converts || this.#refusedWhileMixed !== undefined)
       await this.#refuseDowngrade(cluster, third);
-  }
-
-  async #awaitNewFeature(
-    cluster: ChaosCluster,
-    network: ProxyNetwork,
-    leader: Host,
-  ): Promise<void> {
-    // The leader learns the last node's feature level in a handshake shortly after it starts.
-    const deadlineMs = performance.now() + handshakeTimeoutMs;
-    for (;;) {
-      const refusal = await this.#useNewFeature(cluster, network, leader);
-      if (refusal === undefined) return;
-      if (performance.now() > deadlineMs)
-        throw new Error(`refused although all nodes are upgraded: ${refusal}`);
-      await pause(pollMs);
+    } else if (thorough) {
+      // With the same format, it must also work afterwards.
+      await downgradeAndReturn();
     }
   }
 
@@ -288,32 +260,6 @@ class VersionsRun {
       },
       timeoutMs,
     );
-  }
-
-  /**
-   * Sends a `keepLease` put to a current-version leader, and resolves with the refusal, if any.
-   * Retries if an older node, which cannot decode it, has become leader meanwhile.
-   */
-  async #useNewFeature(
-    cluster: ChaosCluster,
-    network: ProxyNetwork,
-    leader: Host,
-  ): Promise<string | undefined> {
-    const addresses = cluster.nodes.map((node) => network.addressOf(node));
-    await using client = await connect(addresses, { timeoutMs });
-    await client.put("upgraded", "");
-    for (;;) {
-      await this.#lead(cluster, network, leader);
-      try {
-        await client.put("upgraded", "", { keepLease: true });
-        return undefined;
-      } catch (error) {
-        if (!isEngineError(error, "VERSION_MISMATCH")) throw error;
-        if (!error.message.includes("feature level")) continue;
-        this.#note(`refused: ${error.message}`);
-        return error.message;
-      }
-    }
   }
 
   #onLog(message: string, node: Host): void {

@@ -58,11 +58,9 @@ export interface Order {
   readonly sleepMs: number;
   /** Whether the customer waits for the outcome. */
   readonly isAwaited: boolean;
-  /** Whether every process is upgraded, so that the job may use output and attempts of steps. */
-  readonly isUpgraded: boolean;
 }
 
-export function drawOrder(random: Prng, minutes: number): Omit<Order, "id" | "isUpgraded"> {
+export function drawOrder(random: Prng, minutes: number): Omit<Order, "id"> {
   const buyer = random.below(ACCOUNTS);
   return {
     kind: random.pick(ORDER_KINDS),

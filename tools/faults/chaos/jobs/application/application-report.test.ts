@@ -18,7 +18,6 @@ describe("the books", () => {
     cents: 5,
     sleepMs: 0,
     isAwaited: false,
-    isUpgraded: true,
   };
   const broken = (...events: ShopEvent[]) => [
     ...new Set(judgeBooks(stamped(events)).map(({ rule }) => rule)),

@@ -49,7 +49,6 @@ export class ApplicationRound {
   async #play(oldBuild: string | undefined): Promise<void> {
     const { minutes } = this.#options;
     await this.#unlessStuck("the start", this.#open(oldBuild));
-    this.#customers.isUpgraded = oldBuild === undefined;
     this.#journal.write({ kind: "began", minutes, upgrades: oldBuild !== undefined });
     const beganMs = machineMs();
     const reach = (afterMs: number) => sleep(Math.max(0, beganMs + afterMs - machineMs()));
@@ -106,7 +105,6 @@ export class ApplicationRound {
           await this.#replace(instance, "close");
           await sleep(this.#waitMs / 10);
         }
-        this.#customers.isUpgraded = true;
         return;
       case "kill host":
         if (this.#random.below(2) === 0) await nextPageFile(machine.dataDir, this.#waitMs / 3);

@@ -19,7 +19,6 @@ type Acknowledged<T> = T & { readonly atMs: number };
 
 /** Sends requests at a fixed rate, and remembers what the shop has acknowledged. */
 export class Customers {
-  isUpgraded = false;
   readonly counts = { visits: 0, expiredLogins: 0 };
   readonly #options: ApplicationOptions;
   readonly #machine: Machine;
@@ -84,11 +83,7 @@ export class Customers {
   }
 
   #order(random: Prng, serial: number): Promise<void> {
-    const order = {
-      ...drawOrder(random, this.#options.minutes),
-      id: `order-${serial}`,
-      isUpgraded: this.isUpgraded,
-    };
+    const order = { ...drawOrder(random, this.#options.minutes), id: `order-${serial}` };
     this.#journal.write({ kind: "ordered", order });
     return this.#buy(order);
   }

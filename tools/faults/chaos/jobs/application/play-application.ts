@@ -1,15 +1,12 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../../../harness/index.ts";
-import { buildOf, commitOf } from "../../versions/old-build.ts";
+import { buildLastRelease, MISSING_COMMIT } from "../../versions/old-build.ts";
 import { Journal } from "../journal.ts";
 import { type ApplicationOptions, JUDGED_MINUTES_MIN } from "./application-plan.ts";
 import { applicationReport } from "./application-report.ts";
 import { ApplicationRound } from "./application-round.ts";
 import type { ShopEvent } from "./shop-events.ts";
-
-/** The last release, 0.5.0. */
-const oldRelease = "514066ae";
 
 /** Runs the round `application`, prints its report, and resolves to whether it has passed. */
 export async function playApplication(
@@ -17,14 +14,8 @@ export async function playApplication(
   { build, dir }: { readonly build: string; readonly dir: string },
 ): Promise<boolean> {
   const { seed, minutes } = planOptions;
-  const commit = await commitOf(oldRelease, ROOT).catch(() => undefined);
-  console.error(
-    commit
-      ? `building ${oldRelease} unless it is cached …`
-      : `skipping the upgrade: this clone does not have commit ${oldRelease}`,
-  );
-  const oldBuild =
-    commit && (await buildOf(commit, { root: ROOT, folder: join(dir, "versions") })).root;
+  const oldBuild = await buildLastRelease();
+  if (oldBuild === undefined) console.error(`skipping the upgrade: ${MISSING_COMMIT}`);
   const folder = join(dir, `jobs-${seed}-application-pid-${process.pid}`);
   mkdirSync(folder, { recursive: true });
   await new ApplicationRound({ planOptions, build, folder }).run(oldBuild);

@@ -129,9 +129,9 @@ export class Shop {
     return before;
   }
 
-  async #awaitOutcome({ id, kind, isUpgraded }: Order): Promise<void> {
+  async #awaitOutcome({ id, kind }: Order): Promise<void> {
     const { orders } = this.queues;
-    if (isUpgraded && kind === "plain") {
+    if (kind === "plain") {
       const values = new Set<unknown>();
       for await (const event of orders.output(id))
         if (event.kind === "value") values.add(event.value);
@@ -145,8 +145,8 @@ export class Shop {
   }
 
   async #fulfill(job: Jobs.Job<Order>): Promise<string> {
-    const { id, kind, buyer, seller, cents, sleepMs, isUpgraded } = job.data;
-    await this.#step(job, "charge", isUpgraded ? { attempts: 3 } : {});
+    const { id, kind, buyer, seller, cents, sleepMs } = job.data;
+    await this.#step(job, "charge", { attempts: 3 });
     await this.#step(job, "book", {
       onComplete: async (tx) => {
         await this.#add(tx, buyer, { cents: -cents, booked: 1 });
@@ -174,12 +174,12 @@ export class Shop {
     step: string,
     options: Jobs.StepOptions<string>,
   ): Promise<void> {
-    const { kind, cents, isUpgraded } = job.data;
+    const { kind, cents } = job.data;
     const result = await job.step(
       step,
       async (context) => {
         this.#journal.write({ kind: "ran", job: job.id, step });
-        if (isUpgraded) job.emit(step);
+        job.emit(step);
         await sleep(cents % 200);
         if (options.attempts && kind === "retried" && context.attempt === 1)
           throw new Error(`the bank is down, ${planned}`);
