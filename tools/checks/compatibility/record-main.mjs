@@ -1,25 +1,30 @@
 /**
- * Records a release's compatibility baseline from a clean build of its commit. See
+ * Records the stored data of the last release in `releases.mjs`, with a clean build of its commit. See
  * docs/internals/releasing.md.
- *
- *   node tools/checks/compatibility/record-main.mjs VERSION
  */
+import { execFileSync } from "node:child_process";
+import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ensureBuiltOrExit } from "../../build/ensure-built.mjs";
-import { RELEASES, VERSIONS } from "./releases.mjs";
 
-const [version, ...rest] = process.argv.slice(2);
-const release = RELEASES.find((entry) => entry.version === version);
-if (release === undefined || rest.length > 0) {
-  console.error("usage: node tools/checks/compatibility/record-main.mjs VERSION");
-  console.error(`VERSION must be listed in releases.mjs, which has ${VERSIONS.join(", ")}`);
-  process.exit(2);
-}
+process.chdir(join(import.meta.dirname, "..", "..", ".."));
+await ensureBuiltOrExit([".", "tools/faults/chaos", "tools/checks/compatibility/stored-data"]);
+const { buildLastRelease, LAST_RELEASE, MISSING_COMMIT } = await import(
+  "../../faults/chaos/versions/old-build.ts"
+);
 
-const root = join(import.meta.dirname, "..", "..", "..");
-process.chdir(root);
-await ensureBuiltOrExit([".", "tools/checks/compatibility/stored-data"]);
-// Imported late, because a fresh clone has the bundler only after the build.
-const { importBundled } = await import("./import-bundled.mjs");
-const { record } = await importBundled(join(import.meta.dirname, "record-main.ts"));
-await record(release, root);
+const storedData = join(import.meta.dirname, "stored-data");
+const folder = join(storedData, "released", LAST_RELEASE.version);
+if (existsSync(folder)) throw new Error(`${folder} exists, and a record is never replaced`);
+const checkout = await buildLastRelease();
+if (checkout === undefined) throw new Error(MISSING_COMMIT);
+
+// A partial record must not pass for a complete one.
+const partial = join(".tmp", "stored-data");
+rmSync(partial, { recursive: true, force: true });
+const program = join(storedData, "dist", "write-fixtures-main.js");
+execFileSync(process.execPath, [program, "--checkout", checkout, "--to", partial], {
+  stdio: "inherit",
+});
+renameSync(partial, folder);
+console.log(`wrote ${folder}`);

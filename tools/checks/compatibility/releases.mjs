@@ -1,71 +1,23 @@
 /**
  * @typedef {object} ReleaseEntry
- * @property {string} version names the folders that hold the release's records
+ * @property {string} version names the release's folder in `stored-data/released`
  * @property {string} commit a commit or tag of this repository
  * @property {{ log: number, directory: number, snapshot: number }} formats the format versions that it writes
- * @property {boolean} sharesDirectories whether it has `SharedEngine` and `--data-dir` for client commands
- * @property {boolean} hasJobs whether it has `queue()` and the BullMQ backend
- * @property {boolean} hasSteps whether its workers run jobs that use steps, progress or `dedupe`
- * @property {boolean} [hasChannels] whether it has `channel()`
  */
 
 /**
- * Every release, oldest first. All compatibility checks and the rolling upgrades use this list;
- * docs/internals/releasing.md explains how to add to it. Plain JavaScript, so that scripts can import it
- * without a build.
+ * Every release, oldest first. The data of each must open. Only the last one is built, and only its manual
+ * is checked. docs/internals/releasing.md explains how to add one.
  *
  * @type {readonly ReleaseEntry[]}
  */
 export const RELEASES = [
-  {
-    version: "0.1.0",
-    commit: "d4c5d88",
-    formats: { log: 1, directory: 1, snapshot: 1 },
-    sharesDirectories: false,
-    hasJobs: false,
-    hasSteps: false,
-  },
-  {
-    version: "0.2.0",
-    commit: "e69d626a",
-    formats: { log: 1, directory: 1, snapshot: 1 },
-    sharesDirectories: true,
-    hasJobs: false,
-    hasSteps: false,
-  },
-  {
-    version: "0.3.0",
-    commit: "a630f305",
-    formats: { log: 1, directory: 1, snapshot: 1 },
-    sharesDirectories: true,
-    hasJobs: true,
-    hasSteps: false,
-  },
-  {
-    version: "0.4.0",
-    commit: "2ab8b308",
-    formats: { log: 1, directory: 2, snapshot: 1 },
-    sharesDirectories: true,
-    hasJobs: true,
-    hasSteps: true,
-  },
-  {
-    version: "0.5.0",
-    commit: "514066ae",
-    formats: { log: 1, directory: 2, snapshot: 1 },
-    sharesDirectories: true,
-    hasJobs: true,
-    hasSteps: true,
-  },
-  {
-    version: "0.6.0",
-    commit: "551d2bfa",
-    formats: { log: 1, directory: 2, snapshot: 1 },
-    sharesDirectories: true,
-    hasJobs: true,
-    hasSteps: true,
-    hasChannels: true,
-  },
+  { version: "0.1.0", commit: "d4c5d88", formats: { log: 1, directory: 1, snapshot: 1 } },
+  { version: "0.2.0", commit: "e69d626a", formats: { log: 1, directory: 1, snapshot: 1 } },
+  { version: "0.3.0", commit: "a630f305", formats: { log: 1, directory: 1, snapshot: 1 } },
+  { version: "0.4.0", commit: "2ab8b308", formats: { log: 1, directory: 2, snapshot: 1 } },
+  { version: "0.5.0", commit: "514066ae", formats: { log: 1, directory: 2, snapshot: 1 } },
+  { version: "0.6.0", commit: "551d2bfa", formats: { log: 1, directory: 2, snapshot: 1 } },
 ];
 
 /**

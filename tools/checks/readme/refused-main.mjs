@@ -1,7 +1,7 @@
 /** The process behind `refused.ts`: reads its arguments from stdin, and prints its result. */
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { importBundled } from "../compatibility/import-bundled.mjs";
+import { importBundled } from "./import-bundled.mjs";
 
 /** @type {[typeof import("./data.ts"), typeof import("./command-lines.ts")]} */
 const [{ checkData }, { findBadCommands }] = await Promise.all([

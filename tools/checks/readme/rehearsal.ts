@@ -39,8 +39,11 @@ export class Rehearsal {
     for (const block of this.#scenes.flat()) this.#outcomes.set(block, withResolver());
   }
 
-  /** @returns the compiler's errors, with their positions in the pages */
-  async compile(): Promise<string[]> {
+  /**
+   * @param options further options of the compiler
+   * @returns the compiler's errors, with their positions in the pages
+   */
+  async compile(options = {}): Promise<string[]> {
     for (const scene of this.#scenes) await this.#chooseAddresses(scene);
     const programs = this.#blocks.filter(({ language }) => extensions[language] !== undefined);
     const texts = programs.map((block): [string, string] => [
@@ -54,7 +57,7 @@ export class Rehearsal {
     writeFileSync(join(this.folder, "given.d.ts"), given);
     writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }));
     // Check against the compiled packages, as an installed example would.
-    return compileFolder(this.folder, { allowJs: true, checkJs: true, outDir: "out" });
+    return compileFolder(this.folder, { allowJs: true, checkJs: true, outDir: "out", ...options });
   }
 
   /** Returns where these programs run: on `lib`, unless one of them imports a workspace by name. */

@@ -1,8 +1,8 @@
 /** Type-checks the `@example` blocks that users see in their editors: those of the packed types. */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { readDocumented } from "../compatibility/types/new-names.ts";
 import { compileFolder } from "../readme/compile-folder.ts";
+import { listPaths, readText } from "../tidy/checkout.ts";
 import { GIVEN, NESTJS } from "./given.ts";
 
 const root = join(import.meta.dirname, "..", "..", "..");
@@ -55,13 +55,17 @@ export function examplesOf({ text }: DocComment): string[] {
  * Compiles each example as a module of its own. An example need not import d-engine's exports, and
  * may use the names of `given.ts`.
  *
+ * @param reference the pages of the API reference, which list the exports
  * @returns the compiler's errors, with the position of each example in its file name
  */
-export function checkExamples(comments: readonly DocComment[]): string[] {
+export function checkExamples(
+  comments: readonly DocComment[],
+  reference = listPaths("docs/api").map(readText),
+): string[] {
   mkdirSync(join(root, ".tmp"), { recursive: true });
   // The folder has no manifest, so "d-engine" is the root package, whose types are in `lib`.
   const folder = mkdtempSync(join(root, ".tmp", "doc-examples-"));
-  const specifiers = specifiersByName();
+  const specifiers = specifiersByName(reference);
   try {
     for (const comment of comments.filter(({ subject }) => !internals.has(subject))) {
       for (const [at, code] of examplesOf(comment).entries()) {
@@ -83,10 +87,16 @@ export function checkExamples(comments: readonly DocComment[]): string[] {
 }
 
 /** Maps each name of the reference to its entry point. An adapter's name yields to the others. */
-function specifiersByName(): Map<string, string> {
-  const isAdapter = (line: string): number => Number(line.includes("/adapters/"));
-  const lines = [...readDocumented()].sort((one, other) => isAdapter(other) - isAdapter(one));
-  return new Map(lines.map((line) => line.split(" ").reverse() as [string, string]));
+function specifiersByName(reference: readonly string[]): Map<string, string> {
+  const isAdapter = ([, specifier = ""]: string[]) => Number(specifier.includes("/adapters/"));
+  const rows = [...reference.join("").matchAll(/^- \*\*`(d-engine.*?)`:\*\*(.*)/gm)];
+  return new Map(
+    rows
+      .sort((one, other) => isAdapter(other) - isAdapter(one))
+      .flatMap(([, specifier = "", row = ""]) =>
+        [...row.matchAll(/\[`(\w+)`\]/g)].map(([, name = ""]) => [name, specifier] as const),
+      ),
+  );
 }
 
 /** Imports the exports that an example uses, and that neither it nor `GIVEN` declares, without adding a line. */

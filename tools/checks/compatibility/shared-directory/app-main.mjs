@@ -2,26 +2,21 @@
  * An application process that uses the public API of the checkout given as its argument. It runs
  * the commands that its parent sends; see `app-process.ts`.
  */
-import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { serveCalls } from "../../../harness/serve-calls.ts";
 import { openQueues } from "./app-queues.mjs";
 import { openMixedQueue } from "./app-steps.mjs";
 
 const [checkout = ""] = process.argv.slice(2);
-// At the root, "d-engine" is the published package. 0.1.0 had only workspaces, which `tools` sees.
-const hasLib = existsSync(join(checkout, "lib", "index.cjs"));
-const require = createRequire(join(checkout, hasLib ? "." : "tools", "package.json"));
-/** @param {string} name */
-const load = (name) => (hasLib ? require(name) : import(pathToFileURL(require.resolve(name)).href));
+// At the root, "d-engine" is the published package.
+const require = createRequire(join(checkout, "package.json"));
 /** @type {typeof import("d-engine")} */
-const { EmbeddedEngine, SharedEngine } = await load("d-engine");
-/** @type {typeof import("../../../../src/coordination/index.ts")} */
-const { acquireLock, channel, counter, tryLock } = await load(
-  `${hasLib ? "" : "@"}d-engine/coordination`,
-);
+const { EmbeddedEngine, SharedEngine } = require("d-engine");
+/** @type {typeof import("d-engine/coordination")} */
+const { acquireLock, channel, counter, tryLock } = require("d-engine/coordination");
+/** @type {typeof import("d-engine/jobs")} */
+const { queue } = require("d-engine/jobs");
 
 /** @typedef {keyof ReturnType<typeof openQueues>} Library */
 
@@ -42,6 +37,8 @@ let writing = Promise.resolve();
 let queues;
 /** @type {ReturnType<typeof openMixedQueue> | undefined} */
 let mixed;
+/** @type {AsyncIterable<import("d-engine/coordination").ChannelEvent<unknown>>} */
+let subscription;
 
 /** @param {object} message */
 const send = (message) => process.send?.(message);
@@ -63,7 +60,7 @@ async function write() {
 
 export const commands = {
   loaded: async () => undefined,
-  /** @param {string} dataDir @param {{ mayHost?: boolean, cacheBytes?: number, backupTo?: string }} [options] */
+  /** @param {string} dataDir @param {{ mayHost?: boolean, backupTo?: string }} [options] */
   async startShared(dataDir, options = {}) {
     const shared = await SharedEngine.start(dataDir, { ...settings, ...options });
     [engine, client] = [shared, shared.client()];
@@ -113,19 +110,29 @@ export const commands = {
     await visits.close();
     return results;
   },
-  publish: () => channel(client, "news").publish("hello"),
-  subscribe: async () => (await channel(client, "news").subscribe()).close(),
-  /** Opens the queues, without starting a worker. Needs 0.3.0. */
+  /** @param {string} message */
+  publish: (message) => channel(client, "news").publish(message),
+  async subscribe() {
+    subscription = await channel(client, "news").subscribe();
+  },
+  /** Returns the first messages of the subscription, and ends it. @param {number} count */
+  async receive(count) {
+    const messages = [];
+    for await (const event of subscription) {
+      if (messages.push(event.kind === "message" ? event.value : event.kind) === count) break;
+    }
+    return messages;
+  },
+  /** Opens the queues, without starting a worker. */
   async openQueues() {
-    const { queue } = await load("d-engine/jobs");
-    const { bullmqBackend } = await load("d-engine/adapters/bullmq");
+    const { bullmqBackend } = require("d-engine/adapters/bullmq");
     queues = openQueues({ queue, bullmqBackend, bullmq: require("bullmq") }, client);
   },
   /** @param {Library} library @param {readonly { id: string, data: object }[]} jobs */
   addJobs: async (library, jobs) => void (await queues[library].add(jobs)),
-  /** Adds jobs to a queue without workers. The second is added in an exchange, if the host accepts one. */
+  /** Adds jobs to a queue without workers. The second is added in an exchange. */
   async addToOtherQueue() {
-    const other = (await load("d-engine/jobs")).queue(client, "other");
+    const other = queue(client, "other");
     for (const data of [1, 2]) await other.add(data);
   },
   /** Starts a worker with one slot, whose jobs each wait for `finishJob`. @param {Library} library */
@@ -138,11 +145,10 @@ export const commands = {
   jobResults: (library) => queues[library].results(),
   /** Calls a method of `openMixedQueue`. @param {keyof NonNullable<typeof mixed>} method @param {unknown[]} args */
   async mixed(method, ...args) {
-    mixed ??= openMixedQueue((await load("d-engine/jobs")).queue, client);
+    mixed ??= openMixedQueue(queue, client);
     return /** @type {unknown} */ (await Reflect.apply(mixed[method], mixed, args));
   },
   hasBackups: async () => (await engine.admin.status()).backups !== undefined,
-  saveSnapshot: async () => void (await engine.admin.saveSnapshot()),
   close: () => engine.close(),
 };
 

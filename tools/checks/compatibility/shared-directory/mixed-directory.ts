@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT, until } from "../../../harness/index.ts";
@@ -7,7 +7,7 @@ import { AppProcess } from "./app-process.ts";
 
 const waitMsMax = 15_000;
 
-/** A release, or this checkout. */
+/** The last release, or this checkout. */
 export type Version = "old" | "new";
 
 /** A temporary data directory, and the processes of two versions that one test starts on it. */
@@ -30,10 +30,7 @@ export class MixedDirectory {
     return app;
   }
 
-  async share(
-    version: Version,
-    options: { mayHost?: boolean; cacheBytes?: number; backupTo?: string } = {},
-  ) {
+  async share(version: Version, options: { mayHost?: boolean; backupTo?: string } = {}) {
     const app = await this.spawn(version);
     await app.call("startShared", this.dataDir, options);
     return app;
@@ -47,9 +44,7 @@ export class MixedDirectory {
 
   /** Runs a command, such as `member list`, with `--data-dir`. */
   cli(version: Version, command: string, ...args: string[]): Promise<string> {
-    const program = ["lib/cli.cjs", "packages/d-engine/bin/d-engine.js"]
-      .map((path) => join(this.#checkouts[version], path))
-      .find(existsSync)!;
+    const program = join(this.#checkouts[version], "lib", "cli.cjs");
     const line = [program, ...command.split(" "), "--data-dir", this.dataDir, ...args];
     return runTool(process.execPath, line, { env: { PATH: process.env.PATH } });
   }
