@@ -102,7 +102,7 @@ function testLimits(application: Application): void {
   it("keeps a queue within the rate that it has used up", async () => {
     const { limited } = application.queues;
     await using _ = limited.work(() => "by new");
-    await expect.poll(async () => (await limited.status()).reason?.kind).toBe("rate");
+    await expect.poll(async () => (await limited.status())?.reason?.kind).toBe("rate");
     await limited.configure({ rate: { max: 2, perMs: HOUR_MS } });
     expect(await limited.result("second", patience)).toBe("by new");
   });
