@@ -3,7 +3,7 @@ import { defineConfig } from "vitest/config";
 import { failedTests } from "./tools/checks/failed-tests.ts";
 import { LongestFirst } from "./tools/checks/longest-first.ts";
 import { SlowBuilds } from "./tools/checks/slow-builds.ts";
-import { GROUPS, PRODUCT_TESTS, testsByGroup } from "./tools/checks/test-groups.ts";
+import { GROUPS, listTests } from "./tools/checks/test-groups.ts";
 
 const root = import.meta.dirname.replaceAll("\\", "/");
 
@@ -65,7 +65,11 @@ const settings = {
  */
 export default defineConfig(({ mode }) => {
   const slowBuilds = mode === "group" || mode === "quick" ? new SlowBuilds() : undefined;
-  const tests = testsByGroup();
+  const tests = listTests().filter(({ path, isQuick }) => {
+    if (slowBuilds?.leftOut.includes(path)) return false;
+    // `.ci/run` sets this if `npm test` has just passed them.
+    return isQuick ? !process.env.WITHOUT_QUICK_TESTS : mode !== "quick";
+  });
   return {
     test: {
       reporters: ["default", failedTests, ...(slowBuilds ? [slowBuilds] : [])],
@@ -75,12 +79,7 @@ export default defineConfig(({ mode }) => {
           ...shared,
           ...settings[name],
           name,
-          include: mode === "quick" && name === "processes" ? PRODUCT_TESTS : tests[name],
-          exclude: [
-            ...(slowBuilds?.leftOut ?? []),
-            // `.ci/run` sets this if `npm test` has just passed them.
-            ...(process.env.WITHOUT_PRODUCT_TESTS ? PRODUCT_TESTS : []),
-          ],
+          include: tests.filter(({ group }) => group === name).map(({ path }) => path),
           sequence: { groupOrder: at },
         },
       })),

@@ -1,3 +1,4 @@
+// @group long
 import { spawnSync } from "node:child_process";
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,7 +12,7 @@ import { QUEUES } from "./queues/queues.ts";
 
 const root = join(import.meta.dirname, "..");
 /** `npm run test:long` builds it. */
-const main = join(root, "bench", "dist", "main.js");
+const main = join(root, "bench", "main.ts");
 
 /** Runs scenarios with `--quick`, checks that they clean up, and returns their results. */
 function runQuickly(...args: string[]) {

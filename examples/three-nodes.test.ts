@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

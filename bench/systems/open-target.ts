@@ -1,10 +1,7 @@
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { EmbeddedEngine, type EngineClient } from "d-engine";
 import { connect } from "d-engine/client";
 import { Etcd3 } from "etcd3";
-import type * as Server from "../../src/member/server/index.ts";
-import { ROOT } from "../../tools/harness/index.ts";
+import { tuneRuntime } from "../../src/member/server/runtime-tuning.ts";
 import type { Put } from "../load/keys.ts";
 import type { Target } from "./load-requests.ts";
 
@@ -36,7 +33,7 @@ async function openMember({
   ...member
 }: Extract<Target, { kind: "member" }>): Promise<Opened> {
   const engine = await EmbeddedEngine.start({ ...member, requestTimeoutMs: callTimeoutMs });
-  await tuneRuntime();
+  tuneRuntime();
   const client = engine.client();
   return {
     ...operationsOf(client),
@@ -72,10 +69,4 @@ async function openEtcd(endpoint: string): Promise<Opened> {
     leaderId: async () => undefined,
     close: async () => client.close(),
   };
-}
-
-/** Sets V8's flags as `d-engine start` does. `lib/` does not export this, so load its one module. */
-async function tuneRuntime(): Promise<void> {
-  const module = pathToFileURL(join(ROOT, "packages/server/dist/runtime-tuning.js"));
-  ((await import(module.href)) as Pick<typeof Server, "tuneRuntime">).tuneRuntime();
 }

@@ -53,11 +53,7 @@ describe("--until", () => {
   });
 
   it("says how it has read a local time, and refuses one that the clock skips or repeats", () => {
-    const zone = vi.spyOn(Date.prototype, "getTimezoneOffset").mockImplementation(function (
-      this: Date,
-    ) {
-      return +this >= Date.UTC(2026, 2, 8, 7) && +this < Date.UTC(2026, 10, 1, 6) ? 240 : 300;
-    });
+    const zone = vi.spyOn(Temporal.Now, "timeZoneId").mockReturnValue("America/New_York");
     onTestFinished(() => zone.mockRestore());
     expect(() => read("2026-03-08 03:30")).toThrow("read as local time");
     for (const text of ["2026-03-08 02:30", "2026-11-01 01:30"])

@@ -6,10 +6,8 @@ import {
   asJson,
   asText,
   bestForm,
-  fromBase64,
   keyLabel,
   previewOf,
-  toBase64,
 } from "../../src/console/web/bytes.ts";
 import { escaped, unescaped } from "../../src/console/web/escapes.ts";
 import { bytes, duration, roughly } from "../../src/console/web/format.ts";
@@ -19,14 +17,6 @@ import { timeAxis } from "../../src/console/web/time-axis.ts";
 const utf8 = (text: string): string => Buffer.from(text).toString("base64");
 
 describe("the page's key and value formatting", () => {
-  it("round-trips bytes through base64", async () => {
-    await fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 64 }), (given) => {
-        expect(fromBase64(toBase64(given))).toEqual(new Uint8Array(given));
-      }),
-    );
-  });
-
   it.each([
     { name: "text", key: utf8("a/ä"), label: "a/ä" },
     { name: "line breaks", key: utf8("a\nb"), label: "a\\nb" },

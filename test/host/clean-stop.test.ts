@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, connect as connectHttp2 } from "node:http2";

@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";

@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connect } from "../../src/client/index.ts";
 import { type CoordinationClient, schedule } from "../../src/coordination/index.ts";

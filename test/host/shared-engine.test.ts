@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { execFile } from "node:child_process";
 import {
   chmodSync,

@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import type { ChildProcess } from "node:child_process";
 import { closeSync, openSync, readdirSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";

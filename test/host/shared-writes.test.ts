@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { once } from "node:events";
 import { readdirSync, readFileSync, renameSync } from "node:fs";
 import { connect, createServer } from "node:net";

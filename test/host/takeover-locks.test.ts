@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { acquireLock } from "../../src/coordination/index.ts";

@@ -1,3 +1,4 @@
+// @group processes quick
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";

@@ -3,7 +3,7 @@ import { basename, join } from "node:path";
 import { expect, it } from "vitest";
 import { LONG_FILES } from "./longest-first.ts";
 import { SLOW_BUILDS } from "./slow-builds.ts";
-import { groupOf } from "./test-groups.ts";
+import { markOf } from "./test-groups.ts";
 import { listPaths, readText } from "./tidy/checkout.ts";
 
 const root = join(import.meta.dirname, "..", "..");
@@ -50,9 +50,10 @@ it("CI runs every test file in exactly one group, and leaves out only slow build
 });
 
 it("reads a file's group from its mark, and refuses an unknown one", () => {
-  expect(groupOf("a.test.ts", "// @group long\nit();")).toBe("long");
-  expect(groupOf("a.test.ts", "it();")).toBe("unit");
-  expect(() => groupOf("a.test.ts", "// @group process\n")).toThrow('"process" is not one of');
+  expect(markOf("a.test.ts", "// @group long\nit();")).toEqual({ group: "long", isQuick: false });
+  expect(markOf("a.test.ts", "it();")).toEqual({ group: "unit", isQuick: true });
+  expect(markOf("a.test.ts", "// @group processes quick\n").isQuick).toBe(true);
+  expect(() => markOf("a.test.ts", "// @group process\n")).toThrow('"process" is not one of');
 });
 
 it("starts only existing files first", () => {

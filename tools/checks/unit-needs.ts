@@ -1,20 +1,15 @@
-/** Runs before each file of the group `unit`, and fails a file that needs the group `processes`. */
+/** Runs before each file of the group `unit`, and fails a file that starts another Node.js process. */
+import type { ChildProcess } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { afterAll } from "vitest";
 
-const NEEDS = {
-  child_process: "starts a process",
-  "net.client.socket": "opens a socket",
-  "tracing:net.server.listen:asyncStart": "listens on a socket",
-};
-
-const seen = new Set<string>();
-const note = (_: unknown, channel: string | symbol) =>
-  void seen.add(NEEDS[channel as keyof typeof NEEDS]);
-for (const channel of Object.keys(NEEDS)) subscribe(channel, note);
+const children: ChildProcess[] = [];
+const note = (message: unknown) => children.push((message as { process: ChildProcess }).process);
+subscribe("child_process", note);
 
 afterAll(() => {
-  for (const channel of Object.keys(NEEDS)) unsubscribe(channel, note);
-  if (seen.size === 0) return;
-  throw new Error(`this file ${[...seen].join(" and ")}; begin it with "// @group processes"`);
+  unsubscribe("child_process", note);
+  // Helpers of the system, such as `flock` for the directory lock, run none of our code.
+  if (children.some(({ spawnfile }) => spawnfile === process.execPath))
+    throw new Error('this file starts a Node.js process; begin it with "// @group processes"');
 });

@@ -17,7 +17,7 @@ describe("WIRE_ERRORS", () => {
       if (form.number === undefined) return;
       expect(form.number).toBeGreaterThan(0);
       expect(form.number).toBeLessThan(10_000);
-      expect(wire.ErrorCode[form.number]).toBeDefined();
+      expect(Object.values(wire.ErrorCode)).toContain(form.number);
     },
   );
 

@@ -18,10 +18,12 @@ const sortTargets: readonly SortTarget[] = [
   "value",
 ];
 
+const sortOrders: readonly number[] = Object.values(RangeRequest_SortOrder);
+
 /** @throws StatusError if the range is invalid */
 export function checkRange({ key, sortOrder, sortTarget }: RangeRequest): void {
   if (key.length === 0) throw refusal("emptyKey");
-  const isKnown = sortTargets[sortTarget] !== undefined && sortOrder in RangeRequest_SortOrder;
+  const isKnown = sortTargets[sortTarget] !== undefined && sortOrders.includes(sortOrder);
   if (!isKnown) throw refusal("badSort");
 }
 

@@ -8,6 +8,7 @@ import { encodeKvWrite } from "../../wire/codec/write-marks.ts";
 import {
   AlarmRequest_AlarmAction as Action,
   AlarmType,
+  AlarmTypeSchema,
   KV,
   Lease,
   Maintenance,
@@ -26,7 +27,9 @@ describe("an alarm that an operator raises", () => {
   async function alarm(bed: Bed, action: Action, type = NONE, memberID = 0n) {
     const result = await bed.ask(Maintenance.method.alarm, { action, alarm: type, memberID });
     if (!("answer" in result)) return result.text;
-    return result.answer.alarms.map((one) => `${one.memberID} ${AlarmType[one.alarm]}`);
+    return result.answer.alarms.map(
+      (one) => `${one.memberID} ${AlarmTypeSchema.value[one.alarm].name}`,
+    );
   }
 
   /** Makes one call of each kind, and returns the errors of those that fail. */

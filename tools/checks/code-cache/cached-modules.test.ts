@@ -1,6 +1,6 @@
+// @group processes quick
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { setup } from "./global-setup.ts";
 
 /** Loads the client with each module changed by `edit`, and makes an error. */
 function load(edit: string, isCached = true) {
@@ -19,7 +19,6 @@ function load(edit: string, isCached = true) {
 }
 
 it("loads modules from the cache, with the same positions in stack traces", () => {
-  setup();
   const cached = load("body");
   expect(cached.hits).toBeGreaterThan(10);
   expect(cached.lines.length).toBeGreaterThan(1);
@@ -27,6 +26,5 @@ it("loads modules from the cache, with the same positions in stack traces", () =
 });
 
 it("runs the edited code of a module whose length has not changed", () => {
-  setup();
   expect(load(`body.replace('"EngineError"', '"EditedError"')`).name).toBe("EditedError");
 });

@@ -6,12 +6,14 @@ import { execFileSync } from "node:child_process";
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ensureBuiltOrExit } from "../../build/ensure-built.mjs";
+import {
+  buildLastRelease,
+  LAST_RELEASE,
+  MISSING_COMMIT,
+} from "../../faults/chaos/versions/old-build.ts";
 
 process.chdir(join(import.meta.dirname, "..", "..", ".."));
-await ensureBuiltOrExit([".", "tools/faults/chaos", "tools/checks/compatibility/stored-data"]);
-const { buildLastRelease, LAST_RELEASE, MISSING_COMMIT } = await import(
-  "../../faults/chaos/versions/old-build.ts"
-);
+await ensureBuiltOrExit("code");
 
 const storedData = join(import.meta.dirname, "stored-data");
 const folder = join(storedData, "released", LAST_RELEASE.version);
@@ -22,7 +24,7 @@ if (checkout === undefined) throw new Error(MISSING_COMMIT);
 // A partial record must not pass for a complete one.
 const partial = join(".tmp", "stored-data");
 rmSync(partial, { recursive: true, force: true });
-const program = join(storedData, "dist", "write-fixtures-main.js");
+const program = join(storedData, "write-fixtures-main.ts");
 execFileSync(process.execPath, [program, "--checkout", checkout, "--to", partial], {
   stdio: "inherit",
 });

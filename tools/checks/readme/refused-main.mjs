@@ -1,13 +1,8 @@
 /** The process behind `refused.ts`: reads its arguments from stdin, and prints its result. */
-import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import { importBundled } from "./import-bundled.mjs";
+import { findBadCommands } from "./command-lines.ts";
+import { checkData } from "./data.ts";
 
-/** @type {[typeof import("./data.ts"), typeof import("./command-lines.ts")]} */
-const [{ checkData }, { findBadCommands }] = await Promise.all([
-  importBundled(join(import.meta.dirname, "data.ts")),
-  importBundled(join(import.meta.dirname, "command-lines.ts")),
-]);
 const { blocks, npmScripts } =
   /** @type {{ blocks: import("./blocks.ts").Block[], npmScripts?: string[] }} */ (
     await json(process.stdin)

@@ -1,3 +1,4 @@
+// @group interop
 import { describe, expect, it } from "vitest";
 import { checkExamples, examplesOf, readDocComments } from "./doc-examples.ts";
 

@@ -1,3 +1,4 @@
+// @group processes quick
 import { describe, expect, it } from "vitest";
 import { isWindows, skipAllIf } from "../../checks/platforms/skips.ts";
 import type { AppProcess } from "./app-process.ts";

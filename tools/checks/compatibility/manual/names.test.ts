@@ -1,3 +1,4 @@
+// @group interop
 import { beforeEach, describe, expect, it } from "vitest";
 import { LAST_RELEASE, MISSING_COMMIT } from "../../../faults/chaos/versions/old-build.ts";
 import { BREAKS } from "./breaks.ts";

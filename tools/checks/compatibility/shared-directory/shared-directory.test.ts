@@ -1,3 +1,4 @@
+// @group interop
 import { beforeAll, describe, type ExpectStatic, expect, test } from "vitest";
 import {
   buildLastRelease,

@@ -1,3 +1,4 @@
+// @group processes
 import { isBeforeRelease } from "../../thorough.ts";
 import { FORMAT_CHANGES, VERSIONS } from "../releases.mjs";
 import { describeFixture, FIXTURES, isQuick } from "./fixture-tests.ts";

@@ -1,6 +1,8 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { EmbeddedEngine } from "../../../../src/index.ts";
-import * as codec from "../../../../src/wire/codec/index.ts";
+import { Slab } from "../../../../src/wire/codec/slab.ts";
+import { encodeCompareAndSwap } from "../../../../src/wire/codec/write-command-encoder.ts";
+import { encodeKvWrite, withSession } from "../../../../src/wire/codec/write-marks.ts";
 import type { Login, RepeatableWrite } from "./stored-nodes.ts";
 
 /** Long enough never to expire in a test. Lease time advances only while a node runs. */
@@ -124,16 +126,16 @@ interface Session {
  * session after a crash.
  */
 async function openSession(engine: EmbeddedEngine): Promise<Session> {
-  const slab = new codec.Slab();
+  const slab = new Slab();
   const grant = { kind: "leaseGrant", id: 0, ttlMs: longMs, session: true } as const;
-  const { detail } = await engine.localNode.write(codec.encodeKvWrite(slab, grant));
+  const { detail } = await engine.localNode.write(encodeKvWrite(slab, grant));
   if (detail?.kind !== "lease") throw new Error("lease grant returned no lease");
   return {
     async swap(sequence, key, from, to) {
       await engine.client().put(key, from);
       const [name, expected, value] = [key, from, to].map((text) => Buffer.from(text));
-      const plain = codec.encodeCompareAndSwap(slab, name!, expected, value!);
-      const command = codec.withSession(slab, plain, { id: detail.id, sequence, acknowledged: 0 });
+      const plain = encodeCompareAndSwap(slab, name!, expected, value!);
+      const command = withSession(slab, plain, { id: detail.id, sequence, acknowledged: 0 });
       const sent = Buffer.from(command).toString("base64");
       const { succeeded, revision } = await engine.localNode.write(command);
       // Reset the key, so that a wrongly re-executed retry would succeed and change it.

@@ -1,3 +1,4 @@
+// @group processes quick
 import { expect, it } from "vitest";
 import { DIRECTORY_FORMAT } from "../../../../src/store/storage/directory/identity-file.ts";
 import { FORMAT_VERSION } from "../../../../src/store/storage/format/log-format.ts";

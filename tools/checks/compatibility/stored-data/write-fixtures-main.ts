@@ -26,7 +26,7 @@ import { SCENARIOS, type Written } from "./write-scenarios.ts";
 
 const help = `Writes data directories with a release, and records what that release reads back from them.
 
-Usage: node tools/checks/compatibility/stored-data/dist/write-fixtures-main.js --checkout DIR --to DIR [options]
+Usage: node tools/checks/compatibility/stored-data/write-fixtures-main.ts --checkout DIR --to DIR [options]
 
   --checkout DIR     a checkout of the released commit, built (npm ci && npm run build)
   --to DIR           where the fixtures go, such as tools/checks/compatibility/stored-data/released/0.3.0

@@ -1,3 +1,4 @@
+// @group processes quick
 import { EmbeddedEngine } from "d-engine";
 import { expect, it } from "vitest";
 import { WriteLoad } from "./write-load.ts";

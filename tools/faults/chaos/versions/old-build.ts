@@ -2,19 +2,15 @@ import { execFile, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import { RELEASES } from "../../../checks/compatibility/releases.mjs";
 import { progress, ROOT } from "../../../harness/index.ts";
 import { haveSameDependencies, shareInstalled } from "./share-installed.ts";
 
 const run = promisify(execFile);
 const lockFile = "package-lock.json";
 
-// By its full path, which is the same from the source and from the compiled file.
-const releases = pathToFileURL(join(ROOT, "tools", "checks", "compatibility", "releases.mjs"));
-export const LAST_RELEASE: { readonly version: string; readonly commit: string } = (
-  await import(releases.href)
-).RELEASES.at(-1);
+export const LAST_RELEASE = RELEASES.at(-1)!;
 
 /** Why a test that needs the last release is skipped. */
 export const MISSING_COMMIT = `this clone does not have commit ${LAST_RELEASE.commit}; run git fetch --unshallow`;
