@@ -214,7 +214,7 @@ describe("a new step", () => {
       bed.work(
         async (job) => {
           if (asked.length === 0) fail();
-          await job.step("slow", () => bed.cluster.advance(99.999));
+          await job.step("slow", () => 1, { onComplete: () => bed.cluster.advance(99.999) });
           return job.attempt;
         },
         { backoff: (_, job) => asked.push(`${job.attempt}/${job.attemptsMax}`) },

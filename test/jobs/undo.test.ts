@@ -166,7 +166,7 @@ describe("a job with undo", () => {
         );
       });
       await failed(bed, (await bed.jobs.add(null, { attempts: 1, timeoutMs: 1_000 })).id);
-      expect(log).toEqual(["charge", "ship", "shipped", "undo ship id", "undo charge id"]);
+      expect(log).toEqual(["charge", "ship", "shipped", "undo undefined", "undo charge id"]);
       expect(bed.failures).toHaveLength(1);
     }),
   );
@@ -357,7 +357,9 @@ describe("a canceled job with undo", () => {
       ]);
       await bed.drained();
       await worker.close();
-      expect([log, bed.failures]).toEqual([["charge", "undo charge id"], []]);
+      // A step stores no result once the job's signal has aborted.
+      const undo = afterMs < 500 && !graceful ? "undo undefined" : "undo charge id";
+      expect([log, bed.failures]).toEqual([["charge", undo], []]);
       expect((await bed.keys()).filter((key) => !key.startsWith("live/"))).toEqual([]);
     })(),
   );

@@ -18,6 +18,11 @@ export class LazySignal {
     if (this.#reason !== undefined) this.signal.throwIfAborted();
   }
 
+  /** Like `throwIfAborted`, but passes if no code has asked for the signal, so none has acted on it. */
+  throwIfGivenAndAborted(): void {
+    this.#controller?.signal.throwIfAborted();
+  }
+
   /** Only the first call counts. `reason` is called once, when the signal exists. */
   abort(reason: () => unknown): void {
     if (this.#reason !== undefined) return;

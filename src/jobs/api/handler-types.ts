@@ -208,7 +208,10 @@ export interface StepContext {
   readonly idempotencyKey: string;
   /** The step's attempt, from 1. Without the option `attempts`, it starts at the job's attempt. */
   readonly attempt: number;
-  /** Aborts with `job.signal`, after the step's `timeoutMs`, and at a graceful cancellation. */
+  /**
+   * Aborts with `job.signal`, after the step's `timeoutMs`, and at a graceful cancellation. A value that the
+   * step returns after that is not stored, because it may be incomplete.
+   */
   readonly signal: AbortSignal;
   /** Like `job.emit`, but for this attempt of this step, wherever it is called from. */
   readonly emit: (value: unknown) => void;

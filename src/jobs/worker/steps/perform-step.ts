@@ -63,6 +63,7 @@ export async function perform(
           withinTimeout(run, attempt, step, timeoutMs),
         )
       : withinTimeout(run, attempt, step, timeoutMs));
+    throwIfCutShort(run, attempt);
     port.observe({ kind: "returned", name, attempt: attempt.number });
     return { value, writes: attempt.writes ?? noWrites };
   } catch (error) {
@@ -71,6 +72,16 @@ export async function perform(
   } finally {
     attempt.isOver = true;
   }
+}
+
+/**
+ * Libraries end a stream quietly at an abort, so a value that is returned after one may be half of the result.
+ * The function can also see the signals of the job and of the steps around it.
+ */
+function throwIfCutShort({ port }: HandlerRun, attempt: StepAttempt): void {
+  port.throwIfAborted();
+  for (let one: StepAttempt | undefined = attempt; one !== undefined; one = one.call.outer)
+    one.signal?.throwIfGivenAndAborted();
 }
 
 export function inSequence(writes: readonly Write[]): Write | undefined {
@@ -101,7 +112,7 @@ function withinTimeout(
   const { port } = run;
   const own = takesContext(step) ? new LazySignal() : undefined;
   const context = own ? new LazyStepContext(run, attempt, own) : undefined!;
-  call.signal = own;
+  call.signal = attempt.signal = own;
   run.isStale = true;
   const working = run.working.run(attempt, step.work, context);
   if (!timeoutMs) return working;

@@ -1,3 +1,4 @@
+import type { LazySignal } from "../../../coordination/internal/lazy-signal.ts";
 import {
   closeScope,
   openScope,
@@ -18,6 +19,8 @@ export interface StepAttempt {
   writes?: Write[];
   /** The number that its last finished call with each name had. See `CallNames`. */
   uses?: Map<string, number>;
+  /** Aborts at its timeout, and at a graceful cancellation. */
+  signal?: LazySignal | undefined;
   isOver: boolean;
 }
 
