@@ -1,5 +1,8 @@
+import { logWarning } from "../client/api/log-warning.ts";
+import { loggedError } from "../raft/logged-error.ts";
+
 /** Emits a process warning, for problems that the adapted library has no way to report. */
 export function warn(what: string, error?: unknown): void {
-  const reason = error instanceof Error ? error.message : String(error);
-  process.emitWarning(error === undefined ? what : `${what}: ${reason}`, "EngineWarning");
+  const message = error === undefined ? what : `${what}: ${loggedError(error).message}`;
+  logWarning(message, { type: "EngineWarning" });
 }

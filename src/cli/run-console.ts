@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { resolve } from "node:path";
-import { inspect } from "node:util";
 import type { Logger } from "../base/ports/logger.ts";
+import { printedError } from "../client/api/log-warning.ts";
 import { connectAdmin } from "../client/remote/admin/remote-admin.ts";
 import { connect } from "../client/remote/connect.ts";
 import { DirectoryConsole } from "../console/directory-console.ts";
@@ -50,6 +50,6 @@ export function runConsole(options: ConsoleCommandOptions, io: CliIo): Promise<E
 function loggerOf(io: CliIo): Pick<Logger, "warn" | "error"> {
   return {
     warn: (message) => io.err(`d-engine: warning: ${message}`),
-    error: (message, fields) => io.err(`d-engine: ${message}: ${inspect(fields?.error)}`),
+    error: (message, fields) => io.err(`d-engine: ${message}: ${printedError(fields?.error)}`),
   };
 }

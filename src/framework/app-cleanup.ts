@@ -1,6 +1,6 @@
 import { Server } from "node:net";
-import { inspect } from "node:util";
 import { sleep } from "../base/timing/sleep.ts";
+import { printedError } from "../client/api/log-warning.ts";
 import { nodeClock } from "../store/storage/node/node-clock.ts";
 import { StartedWork } from "./started-work.ts";
 
@@ -47,7 +47,7 @@ export class AppCleanup {
     this.#runs += 1;
     this.#work.follow(call).catch((error: unknown) => {
       process.exitCode = 1;
-      warn(`the application's cleanup has failed: ${inspect(error)}`);
+      warn(`the application's cleanup has failed: ${printedError(error)}`);
     });
   }
 

@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import type { Engine } from "../host/engine.ts";
 import { type SharedConfig, SharedEngine } from "../host/shared/shared-engine.ts";
 import { startConfigOf } from "../host/start-config.ts";
+import { loggedError } from "../raft/logged-error.ts";
 import { startBuildEngine } from "./build-engine.ts";
 import { isBuilding, isHelper } from "./phase.ts";
 import { processWide } from "./process-wide.ts";
@@ -64,7 +65,7 @@ async function start(config: SharedConfig): Promise<SharedEngine> {
   void engine.closed.then((error) => {
     forget();
     if (error === undefined) return;
-    process.emitWarning(error);
+    process.emitWarning(loggedError(error));
     // A developer who deletes the directory gets a new engine with the next reload.
     if (process.env.NODE_ENV !== "development") shutdown.fail();
   });

@@ -1,6 +1,7 @@
 import { inspect } from "node:util";
 import { EngineError } from "../base/errors.ts";
 import type { Logger } from "../base/ports/logger.ts";
+import { logWarning } from "../client/api/log-warning.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import { MountedConsole } from "../console/mounted/mounted-console.ts";
 import { guardedLogger } from "../member/server/observability/guarded-hooks.ts";
@@ -153,5 +154,5 @@ function isOrigin(text: unknown): boolean {
 
 const warnings: Pick<Logger, "error"> = {
   error: (message, fields) =>
-    process.emitWarning(message, { code: "D_ENGINE_CONSOLE", detail: inspect(fields?.error) }),
+    logWarning(message, { code: "D_ENGINE_CONSOLE", error: fields?.error }),
 };

@@ -1,8 +1,9 @@
 // @group processes
 import { join } from "node:path";
 import { Writable } from "node:stream";
+import { inspect } from "node:util";
 import { pino } from "pino";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import winston from "winston";
 import { listSchedules, runScheduleNow, schedule } from "../../src/coordination/index.ts";
 import {
@@ -103,6 +104,28 @@ it.each(["host", "guest", "thread"])("logs in a %s", async (role) => {
   });
   await failJob(engine);
   expect(lines).toHaveLength(2);
+});
+
+it.each([
+  { thrown: "an error", work: decline },
+  { thrown: "an aggregated error", work: () => Promise.any([Promise.try(decline)]) },
+  { thrown: "an object", work: () => Promise.reject({ request: "secret" }) },
+])("keeps the secrets of $thrown from a schedule's log, warning and record", async ({ work }) => {
+  const lines: unknown[] = [];
+  const note = (...line: unknown[]) => void lines.push(line);
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation(note);
+  onTestFinished(() => spy.mockRestore());
+  for (const logger of [{ info: () => undefined, warn: note, error: note }, undefined]) {
+    await using engine = await EmbeddedEngine.startInMemory({ logger });
+    await using _ = schedule(engine.client(), "report", "0 0 1 1 *", work);
+    await expect.poll(() => listSchedules(engine.client())).toMatchObject({ schedules: [{}] });
+    await runScheduleNow(engine.client(), "report");
+    await expect.poll(() => lines).toHaveLength(1);
+    const listed = await listSchedules(engine.client());
+    const text = inspect([lines.pop(), listed], { depth: null });
+    expect(text).not.toMatch(/secret|\\x1B/);
+    expect(text).not.toContain("\u001b");
+  }
 });
 
 it("logs the trouble of a worker", async () => {

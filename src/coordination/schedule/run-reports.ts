@@ -1,7 +1,8 @@
-import { inspect } from "node:util";
 import { EngineError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports/clock.ts";
 import type { LogFields, Logger } from "../../base/ports/logger.ts";
+import { logWarning } from "../../client/api/log-warning.ts";
+import { loggedError } from "../../raft/logged-error.ts";
 
 export interface RunReportsSetup {
   readonly clock: Clock;
@@ -77,8 +78,7 @@ export class RunReports {
 
   #log(level: "warn" | "error", message: string, fields: LogFields): void {
     const { logger, what, name } = this.#setup;
-    const line = `${what}: ${message}`.replace(/\p{Cc}/gu, " ");
-    logger?.[level](line, { event: "scheduleTrouble", schedule: name, ...fields });
+    logger?.[level](`${what}: ${message}`, { event: "scheduleTrouble", schedule: name, ...fields });
   }
 
   #warn(message: string, error: unknown): void {
@@ -90,11 +90,7 @@ export class RunReports {
     }
     const more =
       this.#suppressed === 0 ? "" : ` (and ${this.#suppressed} more since the last warning)`;
-    const detail = error instanceof Error ? error.stack : undefined;
-    process.emitWarning(`${this.#setup.what}: ${message}${more}`, {
-      code: "D_ENGINE_SCHEDULE",
-      ...(detail === undefined ? {} : { detail }),
-    });
+    logWarning(`${this.#setup.what}: ${message}${more}`, { code: "D_ENGINE_SCHEDULE", error });
     this.#warnedMs = nowMs;
     this.#suppressed = 0;
   }
@@ -104,7 +100,8 @@ function failedRun(at: Date | undefined): LogFields | undefined {
   return at && { event: "runFailed", at: at.toISOString() };
 }
 
-/** `String` throws for an object without a prototype. */
-function textOf(error: unknown): string {
-  return error instanceof Error || typeof error === "string" ? String(error) : inspect(error);
+/** Describes what a run has thrown, with nothing that a log may not show. */
+export function textOf(thrown: unknown): string {
+  const error = loggedError(thrown);
+  return Object(thrown) === thrown ? String(error) : error.message;
 }

@@ -1,7 +1,6 @@
-import { inspect } from "node:util";
 import type { Clock } from "../../base/ports/clock.ts";
 import { sleep } from "../../base/timing/sleep.ts";
-import type { RunReports } from "./run-reports.ts";
+import { type RunReports, textOf } from "./run-reports.ts";
 import { RunSignal } from "./run-signal.ts";
 import type { RunOutcome } from "./schedule-record.ts";
 import type { ScheduledRun } from "./scheduled-run.ts";
@@ -50,7 +49,7 @@ export async function runWork(
       // An error thrown after an abort does not count as a failure.
       if (own.isAborted) result = { ...result, isInterrupted: true };
       else {
-        result = { outcome: "failed", error: textOf(error), isInterrupted: false };
+        result = { outcome: "failed", error: storedTextOf(error), isInterrupted: false };
         reports.failed(during, error, run.at);
       }
     } finally {
@@ -72,8 +71,8 @@ export async function runWork(
   return { outcome: "timed out", error: `took longer than ${timeoutMs} ms`, isInterrupted: true };
 }
 
-function textOf(error: unknown): string {
-  const text = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+function storedTextOf(error: unknown): string {
+  const text = textOf(error);
   return text.length <= errorCharsMax ? text : `${text.slice(0, errorCharsMax)}…`;
 }
 

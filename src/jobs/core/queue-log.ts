@@ -41,31 +41,18 @@ export class QueueLog {
   write(level: "warn" | "error", what: string, error: unknown, fields?: LogFields): void {
     const logger = loggerOf(this.#client);
     if (logger === undefined) return;
-    const all = { event: "workerTrouble", ...this.#fields, ...fields, error: loggedError(error) };
+    const all = { event: "workerTrouble", ...this.#fields, ...fields, error };
     const known = Object.entries(all).filter(([, value]) => value !== undefined);
     logger[level](this.text(what, error), Object.fromEntries(known));
   }
 
-  /** Quoting keeps the control characters in a job's error away from the terminal. */
   text(what: string, error: unknown): string {
     const queue = `queue ${JSON.stringify(this.#fields.queue)}`;
-    const text = `${queue}: ${what}: ${JSON.stringify(describeError(error).message)}`;
-    return text.replace(/\p{Cc}/gu, "\ufffd");
+    return `${queue}: ${what}: ${JSON.stringify(describeError(error).message)}`;
   }
 }
 
 export function failureText({ id, attempt, attemptsMax, isFinal }: FailedAttempt): string {
   const how = isFinal && attempt < attemptsMax ? " permanently" : "";
   return `attempt ${attempt} of ${attemptsMax} at job ${JSON.stringify(id)} failed${how}`;
-}
-
-/**
- * Copies only what a job's record would keep. The other properties of an error often hold the job's data or
- * a secret, as the request in the error of an HTTP client does.
- */
-function loggedError(thrown: unknown): Error {
-  const { name, message, stack = `${name}: ${message}` } = describeError(thrown);
-  const printable = (text: string) => text.replace(/[^\P{Cc}\n\t]/gu, "\ufffd");
-  const error = new Error(printable(message));
-  return Object.assign(error, { name: printable(name), stack: printable(stack) });
 }

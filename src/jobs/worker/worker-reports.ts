@@ -1,4 +1,5 @@
 import { isEngineError } from "../../base/errors.ts";
+import { logWarning } from "../../client/api/log-warning.ts";
 import { isPassing } from "../../coordination/internal/passing-errors.ts";
 import { runningOn } from "../../coordination/recipe-ports.ts";
 import { checkBackoffResult } from "../api/argument-checks.ts";
@@ -139,6 +140,6 @@ export class WorkerReports<Data> {
 
   #warn(what: string, error: unknown, { id, level }: { id?: string; level?: "error" } = {}): void {
     if (this.#log.isEnabled) this.#log.write(level ?? "warn", what, error, { id });
-    else process.emitWarning(this.#log.text(what, error), { code: "D_ENGINE_JOB" });
+    else logWarning(this.#log.text(what, error), { code: "D_ENGINE_JOB" });
   }
 }

@@ -1,4 +1,5 @@
 import type { LogFields, Logger } from "../../../base/ports/logger.ts";
+import { loggedError, loggedLine } from "../../../raft/logged-error.ts";
 import type { RecoveryProgress } from "../../../raft/ports/storage-engine.ts";
 import { type Level, writeTo } from "./logger-dialects.ts";
 
@@ -27,7 +28,8 @@ export function guardedHooks({ logger, onProgress }: ProgramHooks): ProgramHooks
 
 /**
  * Wraps a user's logger so that its errors cannot fail the vote or write that is being logged. If
- * the logger throws or rejects, the line counts as dropped.
+ * the logger throws or rejects, the line counts as dropped. Every feature logs through this wrapper,
+ * which keeps the secrets of errors and control characters out of the log.
  */
 export function guardedLogger(logger: Logger): Logger {
   let failed = 0;
@@ -38,7 +40,7 @@ export function guardedLogger(logger: Logger): Logger {
     (level: Level) =>
     (message: string, fields?: LogFields): void => {
       try {
-        const written = writeTo(logger, level, message, fields);
+        const written = writeTo(logger, level, loggedLine(message), fields && filtered(fields));
         if (written instanceof Promise) written.catch(drop);
       } catch {
         drop();
@@ -52,4 +54,13 @@ export function guardedLogger(logger: Logger): Logger {
       return (logger.linesDropped ?? 0) + failed;
     },
   };
+}
+
+function filtered(fields: LogFields): LogFields {
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => {
+      const isThrown = name === "error" ? value !== undefined : value instanceof Error;
+      return [name, isThrown ? loggedError(value) : value];
+    }),
+  );
 }

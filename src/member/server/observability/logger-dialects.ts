@@ -2,9 +2,6 @@ import type { LogFields, Logger } from "../../../base/ports/logger.ts";
 
 export type Level = "info" | "warn" | "error";
 
-/** An error's causes are followed this far, which also ends a cycle. */
-const causesMax = 4;
-
 /** Calls a logger in the way that makes it keep the fields. Returns the logger's result. */
 export function writeTo(
   logger: Logger,
@@ -25,9 +22,11 @@ export function writeTo(
   return call(message, fields);
 }
 
-function plainError(error: unknown, depth = 0): unknown {
+/** `error` comes from `loggedError`, so it has no cycle. */
+function plainError(error: unknown): unknown {
   if (!(error instanceof Error)) return error;
-  const { name, message, stack, code } = error as NodeJS.ErrnoException;
-  const cause = depth < causesMax ? plainError(error.cause, depth + 1) : undefined;
-  return { name, message, stack, code, cause };
+  const { name, message, stack, cause, errors } = error as Error & { errors?: unknown[] };
+  const fields = Object.entries({ ...error, name, message, stack, cause });
+  const plain = Object.fromEntries(fields.map(([field, value]) => [field, plainError(value)]));
+  return errors === undefined ? plain : { ...plain, errors: errors.map(plainError) };
 }
