@@ -32,6 +32,23 @@ async function run<T>(promise: Promise<T>): Promise<T> {
   return await promise;
 }
 
+it.each([true, false])(
+  "rejects every addition of a failed batch, with writesExactlyOnce %s",
+  async (isOnce) => {
+    a.writesExactlyOnce = isOnce;
+    const apply = bed.apply.bind(bed);
+    vi.spyOn(bed, "apply").mockImplementation((bytes) => {
+      if (decodeWriteCommand(bytes).kind !== "add") return apply(bytes);
+      throw new EngineError("PERMISSION_DENIED", "no write permission");
+    });
+    const visits = counter(a, "n");
+    const codes: unknown[] = [];
+    for (const by of [1, 2, 3, 4]) visits.add(by).catch(({ code }) => codes.push(code));
+    await bed.clock.advance(1_000);
+    expect(codes).toEqual(Array(4).fill("PERMISSION_DENIED"));
+  },
+);
+
 describe("counter on a client that writes exactly once", () => {
   beforeEach(() => {
     a.writesExactlyOnce = true;

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import {
   createReadStream,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   rmSync,
@@ -11,13 +12,14 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { HostElection } from "../../src/host/shared/host-election.ts";
 import { HostStatus } from "../../src/host/shared/host-status.ts";
-import { SharedEngine } from "../../src/index.ts";
+import { EmbeddedEngine, SharedEngine } from "../../src/index.ts";
 import { backupPieces, verifyBackup } from "../../src/member/backup/format/backup-file.ts";
 import { inspectSnapshot } from "../../src/member/backup/format/inspect-snapshot.ts";
 import { restoreDirectory } from "../../src/member/server/backups/restore-directory.ts";
+import { DirectoryRepair } from "../../src/store/storage/repair/directory-repair.ts";
 import { command, keptLines } from "./backup-tools.ts";
 
 const [oldKey, newKey] = ["the first made-up secret", "the second made-up secret"];
@@ -57,14 +59,44 @@ async function share(config) {
 const noBackups = { backupTo: undefined, restoreIfEmpty: undefined };
 
 describe("restoreIfEmpty", () => {
-  it("restores machines that take turns, and keeps their last three old copies", async () => {
-    const { root, deploy } = deployment();
+  it("restores machines that take turns", async () => {
+    const { deploy } = deployment();
     for (let count = 0; count < 10; count++)
       expect(await deploy(count % 2 ? "green" : "blue", 1)).toBe(count);
-    const kept = readdirSync(`${root}/blue`).filter((name) => name.endsWith("-behind"));
-    expect(kept.length).toBeGreaterThan(0);
-    expect(kept.length).toBeLessThanOrEqual(3);
-    expect(readdirSync(`${root}/blue/${kept[0]}`)).toContain("identity.json");
+  });
+
+  it("keeps the last three old copies of a directory", async () => {
+    const { root, deploy } = deployment();
+    await deploy("blue", 1);
+    await deploy("green", 1);
+    // Copies are named by the second, so deploys in a test would replace each other's.
+    const earlier = [1, 2, 3].map((day) => `damaged-2001-01-0${day}T00-00-00-behind`);
+    for (const name of earlier) mkdirSync(`${root}/blue/${name}`);
+    await deploy("blue", 0);
+    const kept = readdirSync(`${root}/blue`)
+      .filter((name) => name.endsWith("-behind"))
+      .sort();
+    expect(kept).toEqual([earlier[1], earlier[2], expect.any(String)]);
+    expect(readdirSync(`${root}/blue/${kept[2]}`)).toContain("identity.json");
+  });
+
+  it("keeps a write that arrives between the comparison and the exchange", async () => {
+    const { root, backupTo, deploy } = deployment();
+    await deploy("blue", 1);
+    await deploy("green", 1);
+    const { open } = DirectoryRepair;
+    const spy = vi.spyOn(DirectoryRepair, "open").mockImplementationOnce(async (options) => {
+      await using script = await EmbeddedEngine.start(`${root}/blue`);
+      await script.client().put("racing", "acknowledged");
+      await script.close();
+      return await open.call(DirectoryRepair, options);
+    });
+    onTestFinished(() => spy.mockRestore());
+    await using engine = await EmbeddedEngine.start(`${root}/blue`, {
+      backupTo,
+      restoreIfEmpty: true,
+    });
+    expect(await engine.client().getString("racing")).toBe("acknowledged");
   });
 
   it("restores a directory that a script has only opened", async () => {

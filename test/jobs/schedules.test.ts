@@ -25,6 +25,17 @@ function minutes(bed: QueueBed, from: number, workers = 1): number[] {
 
 describe("a stored schedule", () => {
   it(
+    "runs at the hour of its new time zone once it is replaced",
+    withQueue(async ({ jobs }) => {
+      const hourIn = async (timezone: string) => {
+        const { nextAt } = await jobs.schedule("daily", "0 9 * * *", null, { timezone });
+        return new Date(nextAt!).getUTCHours();
+      };
+      expect([await hourIn("UTC"), await hourIn("Asia/Tokyo")]).toEqual([9, 0]);
+    }),
+  );
+
+  it(
     "adds one job for each time, with its data and options, however many workers there are",
     withQueue(async (bed) => {
       const from = await pastMinute(bed);

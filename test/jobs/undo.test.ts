@@ -152,6 +152,23 @@ describe("a job with undo", () => {
   );
 
   it(
+    "keeps the backoff of its undo, and its own error, when its deadline passes",
+    withQueue(async (bed) => {
+      const { step } = shop();
+      const undoneMs: number[] = [];
+      bed.work(async (job) => {
+        const undo = () => undoneMs.push(bed.now) === 1 && fail();
+        await step(job, "charge", undefined, undo, { backoff: { fixedMs: 20_000 } });
+        refuse();
+      });
+      const deadline = new Date(bed.cluster.clock.wallMs() + 5_000);
+      const job = await failed(bed, (await bed.jobs.add(null, { deadline })).id);
+      expect(job.error?.message).toBe("out of stock");
+      expect(undoneMs[1]! - undoneMs[0]!).toBeGreaterThanOrEqual(20_000);
+    }),
+  );
+
+  it(
     "waits for the step that has timed out, and gives each undo the job's whole timeout",
     withQueue(async (bed) => {
       const { log, step } = shop();

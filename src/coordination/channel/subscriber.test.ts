@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { EngineError } from "../../base/errors.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import type { ChannelPort } from "../../client/api/channels/channel-port.ts";
@@ -22,4 +22,21 @@ it("ends each new subscription only after a whole attempt has timed out", async 
   expect(ended).toEqual(["early"]);
   await clock.advance(5_000);
   expect(ended).toEqual(["early", "late"]);
+});
+
+it("resolves the removals that are still to be sent when the link is lost", async () => {
+  const clock = new VirtualClock();
+  const change = Promise.withResolvers<{ link: number }>();
+  const call = ({ action }: { action: string }) =>
+    action === "change" ? change.promise : new Promise(() => undefined);
+  const port = { clock, client: {}, open: async () => 1, call };
+  const subscriber = new Subscriber(port as unknown as ChannelPort);
+  const remove = subscriber.add({ name: "news" } as Member);
+  await clock.advance(1);
+  // The removal waits behind the request that adds the subscription.
+  const onRemoved = vi.fn();
+  void remove().then(onRemoved);
+  change.resolve({ link: 0 });
+  await clock.advance(1);
+  expect(onRemoved).toHaveBeenCalled();
 });

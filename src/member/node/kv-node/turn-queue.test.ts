@@ -59,6 +59,11 @@ async function send(command: Uint8Array, options?: WriteRequestOptions): Promise
 const commit = (serial: number, given?: Commit) => send(claimed(serial, given), given);
 const lose = (serial: number, given?: Commit) => commit(serial, { ...given, isStale: true });
 
+it("gives a turn at once after a commit that was refused", async () => {
+  const refused = await commit(1, { signal: AbortSignal.abort() });
+  expect([refused(), (await lose(2))()]).toEqual(["threw", "retry now"]);
+});
+
 describe("A transaction that has the turn", () => {
   it("makes a commit of its keys wait until it has committed", async () => {
     expect((await lose(1))()).toBe("retry now");
