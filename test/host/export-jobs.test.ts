@@ -1,11 +1,13 @@
 // @group processes
+import { join } from "node:path";
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import * as fc from "fast-check";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { bullmqBackend } from "../../src/adapters/bullmq/index.ts";
 import type { EngineClient } from "../../src/client/index.ts";
-import { EmbeddedEngine, importKeys } from "../../src/index.ts";
+import { EmbeddedEngine, exportKeys, importKeys } from "../../src/index.ts";
 import { type Job, queue } from "../../src/jobs/index.ts";
+import { temporaryDirectory } from "./engine-in.ts";
 import { contentsOf, exportedLines, lineOf, memoryEngine } from "./export-tools.ts";
 import { addTenantJobs, expectTenantJobs } from "./tenant-jobs.ts";
 
@@ -180,6 +182,22 @@ describe("imported jobs", () => {
     expect(await moved.getSchedule("paused")).toEqual(await old.getSchedule("paused"));
     await expectTenantJobs(moved, ran);
   });
+
+  it.each(["job/", "open/", "schedule/", "template/"])(
+    "are refused if the export has only %s",
+    async (folder) => {
+      const { source, target } = await twoStores();
+      const jobs = queue(source.client(), "q");
+      await Promise.all([jobs.add(1), jobs.schedule("daily", "0 9 * * *", 2)]);
+      const file = join(temporaryDirectory(), "part.jsonl");
+      await exportKeys(source.admin, file, { prefix: `_coordination/jobs/q/${folder}` });
+      await expect(importKeys(target.client(), file)).rejects.toMatchObject({
+        outcome: "rejected",
+        message: expect.stringContaining("export all keys of the queue"),
+      });
+      expect(await contentsOf(target.client())).toEqual(new Map());
+    },
+  );
 
   it("are not merged into a queue that has jobs", async () => {
     const { source, target, move } = await twoStores();

@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
+import { RedisImport } from "../../adapters/ioredis/store/redis-import.ts";
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import { checkOf, isBoolean, isFunction, isOptions } from "../../client/api/arguments/checks.ts";
 import { declareCall } from "../../client/api/arguments/declare-call.ts";
@@ -11,12 +12,12 @@ import { dateMsOf } from "../../coordination/recipe-ports.ts";
 import { refuseUserFile } from "../../platform/user-files/user-file.ts";
 import { KeyWriter } from "./key-writer.ts";
 import { QueueImports } from "./queue-imports.ts";
-import { type Chunks, readKeyLines } from "./read-lines.ts";
+import { type Chunks, readKeyLines, refusalOf } from "./read-lines.ts";
 
 /** Options for `importKeys`. `timeoutMs` applies to each transaction, not to the whole import. */
 export interface ImportOptions extends CallOptions {
   /**
-   * Writes only the keys that the store lacks, and skips the queues that already have jobs.
+   * Writes only the keys and Redis keys that the store lacks, and skips the queues that already have jobs.
    * @defaultValue false, which overwrites keys and refuses such a queue
    */
   readonly keepExisting?: boolean | undefined;
@@ -34,7 +35,7 @@ export interface ImportOptions extends CallOptions {
 export interface ImportResult {
   /** The number of keys that were written. */
   readonly written: number;
-  /** The number of keys that were left alone: because of `keepExisting`, or in a queue that has been imported before. */
+  /** The number of keys that were left alone: because of `keepExisting`, in a queue that has been imported before, or because they are Redis's garbage. */
   readonly kept: number;
   /** The number of keys that were skipped because their end time has passed. */
   readonly expired: number;
@@ -59,8 +60,9 @@ const checkImport = declareCall("importKeys", {
 });
 
 /**
- * Writes the keys of an export to a store, or those of any JSON Lines with `key` and `value`. It deletes
- * nothing, and the size of the input does not affect the memory needed.
+ * Writes the keys of an export to a store, or those of any JSON Lines with `key` and `value`. A queue or a
+ * Redis key consists of several keys, and is kept, replaced or refused as a whole. Replacing a Redis key deletes its old
+ * members; nothing else is deleted. The size of the input does not affect the memory needed.
  *
  * `input` is a path, or a stream. A file is checked first, so one that is malformed or cut off changes
  * nothing. The keys are then written in many transactions. If the import stops partway, repeat it.
@@ -90,31 +92,49 @@ export async function importKeys(
       }),
       name,
     );
-  const setup = { client, name, keepExisting, bounds };
+  const clock = AbstractKvClient.clockOf(client);
+  const setup = {
+    ...{ client, name, keepExisting, bounds },
+    nowMs: () => dateMsOf(clock),
+    refusal: (number: number, problem: string) => refusalOf(name, number, problem),
+  };
   // A pipe can be read only once.
   if (bytesTotal !== undefined) {
-    const queues = new QueueImports(setup);
-    for await (const line of lines("checking")) await queues.admit(line);
+    const [queues, redis] = [new QueueImports(setup), new RedisImport({ ...setup, isCheck: true })];
+    for await (const line of lines("checking"))
+      if (!(RedisImport.mayOwn(line.key) && (await redis.take(line)))) await queues.admit(line);
+    await redis.finish();
+    queues.finish();
   }
   const [queues, writer] = [new QueueImports(setup), new KeyWriter(setup)];
-  const clock = AbstractKvClient.clockOf(client);
+  const redis = new RedisImport({ ...setup, isCheck: false });
   let [skipped, expired] = [0, 0];
   try {
     for await (const line of lines("writing")) {
+      if (RedisImport.mayOwn(line.key) && (await redis.take(line))) continue;
       const write = await queues.admit(line);
       if (write === undefined) skipped += 1;
-      else if (write.expiresAt !== undefined && write.expiresAt <= dateMsOf(clock)) expired += 1;
+      else if (write.expiresAt !== undefined && write.expiresAt <= setup.nowMs()) expired += 1;
       else await writer.add(write);
     }
+    await redis.finish();
+    queues.finish();
     await writer.flush();
   } catch (error) {
-    throw error === bounds.signal?.reason ? error : explained(error, writer);
+    if (error === bounds.signal?.reason) throw error;
+    const mayHaveWritten = writer.mayHaveWritten || redis.mayHaveWritten;
+    throw explained(error, mayHaveWritten, Math.min(writer.nextLine, redis.nextLine));
   }
-  return { written: writer.written, kept: writer.kept + skipped, expired, keptQueues: queues.kept };
+  return {
+    written: writer.written + redis.written,
+    kept: writer.kept + redis.kept + skipped,
+    expired: expired + redis.expired,
+    keptQueues: queues.kept,
+  };
 }
 
 /** Says how far the import has come. Once anything is written, no failure is a plain refusal. */
-function explained(cause: unknown, { mayHaveWritten, nextLine }: KeyWriter): unknown {
+function explained(cause: unknown, mayHaveWritten: boolean, nextLine: number): unknown {
   if (!mayHaveWritten && !isEngineError(cause)) return cause;
   const { code, message } = isEngineError(cause)
     ? cause

@@ -4,6 +4,8 @@
  * that a worker may have seen is written only once. The queue's `IMPORT_MARK` records the export and the
  * last such key, in the same transaction, and a repeated import continues from there.
  *
+ * A queue is the unit, so an export whose prefix has cut it is refused.
+ *
  * Stored schedules do not refer to each other, so each is overwritten or kept like an ordinary key.
  */
 import { unescape as unescapeName } from "node:querystring";
@@ -19,8 +21,10 @@ import {
 } from "../../jobs/store/imported-jobs.ts";
 import {
   convertBullmq,
+  folderOf,
   IMPORT_MARK,
   isSchedule,
+  type QueueFolder,
   type QueueKey,
   queueKeyOf,
   STAGE,
@@ -43,6 +47,8 @@ interface ImportedQueue {
   readonly after: string;
   /** Whether the lines so far have a job that waits behind another of its group. */
   hasStandby: boolean;
+  /** The first line of each folder that needs, or is needed by, another. */
+  readonly first: { [Folder in QueueFolder]?: { line: NumberedLine; part: QueueKey } };
 }
 
 interface Setup {
@@ -81,12 +87,17 @@ export class QueueImports {
       );
     let known = this.#queues.get(part.queue);
     if (known === undefined) {
-      known = { exportId, after: await this.#startOf(line, part), hasStandby: false };
+      known = { exportId, after: await this.#startOf(line, part), hasStandby: false, first: {} };
       this.#queues.set(part.queue, known);
     }
     if (known.exportId !== exportId)
       this.#refuse(line, part, "which an earlier export in this file has too; remove one of them");
     const { key, value, derived } = this.#converted(line, part);
+    const folder = folderOf(part);
+    if (folder !== undefined) known.first[folder] ??= { line: { ...line, value: noValue }, part };
+    if (folder === "index" && !known.first.job) this.#refuse(line, part, lacking("its jobs"));
+    if (folder === "schedule" && !known.first.template)
+      this.#refuse(line, part, lacking("the data of its schedules"));
     known.hasStandby ||= part.rest.startsWith("open/standby/");
     if (positionOf(part) <= known.after) return undefined;
     const replaces = part.stage === STAGE.wake || (part.isBullmq && part.rest === "last-id");
@@ -96,6 +107,16 @@ export class QueueImports {
       (one): TxnStep => ({ kind: "put", key: bytesOf(part.queue + one.key), value: one.value }),
     );
     return { ...line, key: part.queue + key, value, part, replaces, companions };
+  }
+
+  /** Call it after the last line. @throws EngineError `INVALID_REQUEST` if the input has only a part of a queue */
+  finish(): void {
+    for (const { first } of this.#queues.values()) {
+      const { job, index, template, schedule } = first;
+      if (job && !index) this.#refuse(job.line, job.part, lacking("the states of its jobs"));
+      if (template && !schedule)
+        this.#refuse(template.line, template.part, lacking("its schedules"));
+    }
   }
 
   async #startOf(line: NumberedLine, part: QueueKey): Promise<string> {
@@ -180,6 +201,11 @@ function positionOf({ stage, rest }: QueueKey): string {
 }
 
 const afterAll = "~";
+const noValue = new Uint8Array(0);
+
+function lacking(what: string): string {
+  return `but the input lacks ${what}; export all keys of the queue`;
+}
 
 function nameOf({ name }: QueueKey): string {
   return unescapeName(name);

@@ -63,6 +63,18 @@ export function isSchedule({ isBullmq, rest }: QueueKey): boolean {
   return !isBullmq && rest.startsWith("schedule/");
 }
 
+/** A job needs its entry in an index, and a schedule its template, and the other way around. */
+export type QueueFolder = "job" | "index" | "schedule" | "template";
+
+export function folderOf(part: QueueKey): QueueFolder | undefined {
+  const { rest, stage, isBullmq } = part;
+  if (rest.startsWith("job/")) return "job";
+  if (isSchedule(part)) return "schedule";
+  if (!isBullmq && rest.startsWith("template/")) return "template";
+  const isOfJobs = stage === STAGE.index && !/^(?:orphans|unconfirmed|schedule)\//.test(rest);
+  return isOfJobs ? "index" : undefined;
+}
+
 /** Does for a BullMQ queue what `ImportedJobs` does for `queue()`. */
 export function convertBullmq(key: string, value: Uint8Array): { key: string; value: Uint8Array } {
   if (key.startsWith("events/")) return { key: key.replace("/", `/${BEFORE_ALL}`), value };
