@@ -1,5 +1,7 @@
 import { resolve } from "node:path";
+import { checkSettingNames } from "../host/embedded-engine.ts";
 import type { Engine } from "../host/engine.ts";
+import { engineSettingsOf } from "../host/shared/engine-settings.ts";
 import { type SharedConfig, SharedEngine } from "../host/shared/shared-engine.ts";
 import { startConfigOf } from "../host/start-config.ts";
 import { loggedError } from "../raft/logged-error.ts";
@@ -33,6 +35,7 @@ export async function startEngine(
   // A build often lacks the variables that the arguments come from.
   if (isBuilding()) return await processWide("build-engine", startBuildEngine);
   const config = startConfigOf<SharedConfig>(inProject(dataDir), settings);
+  checkSettingNames(engineSettingsOf(config));
   const engines = processWide("engines", () => new Map<string, Promise<SharedEngine>>());
   const path = resolve(config.dataDir);
   for (let known = engines.get(path); known !== undefined; known = engines.get(path)) {

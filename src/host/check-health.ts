@@ -1,4 +1,5 @@
 import { isEngineError } from "../base/errors.ts";
+import { checkNoOptions } from "../client/api/arguments/no-options.ts";
 import { connectAdminLike } from "../client/remote/admin/remote-admin.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import type { Health } from "../console/health/health-types.ts";
@@ -27,7 +28,9 @@ const timeoutMsMax = 5_000;
  */
 export async function checkHealth(
   source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
+  ...extra: []
 ): Promise<Health> {
+  checkNoOptions("checkHealth", extra);
   if (!isPromised(source)) return await healthOf(source, timeoutMsMax);
   try {
     return await sourceGate(source).call({ timeoutMs: timeoutMsMax }, (given, left) =>

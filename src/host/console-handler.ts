@@ -5,6 +5,7 @@ import { logWarning } from "../client/api/log-warning.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import { MountedConsole } from "../console/mounted/mounted-console.ts";
 import { guardedLogger } from "../member/server/observability/guarded-hooks.ts";
+import { checkOptionNames } from "../raft/unknown-option.ts";
 import type { Engine } from "./engine.ts";
 import { lazyStoreOf } from "./mounted-stores.ts";
 
@@ -118,14 +119,8 @@ function mount<Request extends object>(
 function settingsOf<Request>(call: string, options: ConsoleHandlerOptions<Request>) {
   const invalid = (message: string) => new EngineError("INVALID_REQUEST", `${call}: ${message}`);
   if (typeof options !== "object" || options === null) throw invalid("options must be an object");
-  const { basePath, readOnly = false, origins = [], logger, ...others } = options;
-  // Elsewhere this is only a warning, but a misspelled `readOnly` would allow changes.
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined) {
-    throw invalid(
-      `unknown option ${unknown}; the options are basePath, readOnly, origins and logger`,
-    );
-  }
+  const { basePath, readOnly = false, origins = [], logger } = options;
+  checkOptionNames(call, options, ["basePath", "readOnly", "origins", "logger"]);
   if (basePath !== undefined && !(typeof basePath === "string" && pathPattern.test(basePath))) {
     throw invalid(`basePath must be a URL path such as "/admin/jobs", got ${inspect(basePath)}`);
   }

@@ -1,11 +1,13 @@
 import {
   checkOf,
+  isAnything,
   isFunction,
   isObject,
   isOptions,
   optional,
 } from "../client/api/arguments/checks.ts";
-import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { declareCall, declareOptions } from "../client/api/arguments/declare-call.ts";
+import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import {
   type CallOptions,
   type Consistency,
@@ -47,6 +49,11 @@ const checkStart = declareCall("startCustom", {
   stateMachine: isObject,
   config: optional(isObject),
 });
+const checkParts = declareOptions<CustomEngineParts<unknown>>("startCustom", {
+  storage: isAnything,
+  stateMachine: isAnything,
+  config: isAnything,
+});
 const checkPropose = declareCall("propose", { command: isCommand, options });
 const checkRead = declareCall("read", { serve: isFunction, options });
 
@@ -66,6 +73,7 @@ export class CustomEngine<Result> extends EngineHandle {
 
   static async #start<Result>(parts: CustomEngineParts<Result>): Promise<CustomEngine<Result>> {
     const { storage, stateMachine, config = {} } = parts ?? {};
+    checkParts(parts);
     checkStart({ storage, stateMachine, config });
     const { logger, onProgress, signal, ...settings } = config;
     const resolved = resolveSettings(settings);
@@ -119,7 +127,8 @@ export class CustomEngine<Result> extends EngineHandle {
   }
 
   /** Returns the engine's counters since startup and its current queue lengths. */
-  metrics(): DriverMetrics {
+  metrics(...extra: []): DriverMetrics {
+    checkNoOptions("metrics", extra);
     return this.#driver.metrics();
   }
 
@@ -127,7 +136,8 @@ export class CustomEngine<Result> extends EngineHandle {
    * Waits up to `closeTimeoutMs` for accepted calls, then closes the storage. Later calls reject
    * with `CLOSED`. Safe to call more than once. Never rejects; `closed` reports any error.
    */
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     return this.keepAlive.during(this.#driver.close());
   }
 }

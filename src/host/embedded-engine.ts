@@ -5,6 +5,7 @@ import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
 import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
 import { isObject, optional } from "../client/api/arguments/checks.ts";
 import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import { RecipeScope } from "../client/api/recipe-scope.ts";
 import { traced } from "../client/api/traced.ts";
 import { TestDate } from "../coordination/internal/test-date.ts";
@@ -29,6 +30,7 @@ import {
   type EngineSettingsInput,
   type ResolvedSettings,
   resolveSettings,
+  settingNames,
 } from "../member/server/settings/options.ts";
 import type { StartHooks } from "../member/server/settings/start-hooks.ts";
 import { startKvNode, startMemoryNode } from "../member/server/start-kv-node.ts";
@@ -290,7 +292,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    * Returns a client that works on any node and forwards calls to the leader when necessary.
    * Clients are cheap and need not be closed. Closing one does not close the engine.
    */
-  client(): ForwardingClient {
+  client(...extra: []): ForwardingClient {
+    checkNoOptions("client", extra);
     return this.#recipes.bind(this.#newClient());
   }
 
@@ -309,7 +312,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    * await engine.skipTime(86_400_000);
    * await mails.result(id);
    */
-  skipTime(ms: number): Promise<void> {
+  skipTime(ms: number, ...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("skipTime", extra);
     return skipTime(this.#date, this.#started.node.store, ms);
   }
 
@@ -375,7 +379,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
   }
 
   /** Returns the engine's counters since startup and its current queue lengths. */
-  metrics(): DriverMetrics {
+  metrics(...extra: []): DriverMetrics {
+    checkNoOptions("metrics", extra);
     return this.#started.node.driver.metrics();
   }
 
@@ -438,7 +443,8 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
    * Later calls reject with `CLOSED`. Safe to call more than once. Never rejects;
    * `closed` reports any error.
    */
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
     if (stopping !== undefined) await stopping;
     const { backups } = this.#started;
@@ -470,6 +476,25 @@ export class EmbeddedEngine extends EngineHandle implements Engine {
 
 /** Validates the settings of the node, and separates them from the engine's own. */
 export function nodeSettingsOf(given: Partial<ClaimingConfig>) {
+  const limits = withoutOwnSettings(withEtcdDefaults(given));
+  const { nodeId, address, ...port } = resolvePort(given);
+  const etcd = etcdLimitsOf(given);
+  return {
+    ...port,
+    etcd,
+    settings: resolveSettings({ ...limits, nodeId, address }),
+  };
+}
+
+/** Throws if a setting is unknown, for a start that may not get to use its settings. */
+export function checkSettingNames(given: Partial<ClaimingConfig>): void {
+  const isUnknown = ([name, value]: [string, unknown]) =>
+    value !== undefined && !settingNames.includes(name);
+  // This names all the mistakes at once.
+  if (Object.entries(withoutOwnSettings(given)).some(isUnknown)) nodeSettingsOf(given);
+}
+
+function withoutOwnSettings(given: Partial<ClaimingConfig>) {
   const {
     dataDir: _dataDir,
     logger: _logger,
@@ -487,14 +512,8 @@ export function nodeSettingsOf(given: Partial<ClaimingConfig>) {
     hasDefaultAddress: _hasDefaultAddress,
     onHandOver: _onHandOver,
     ...limits
-  } = withEtcdDefaults(given);
-  const { nodeId, address, ...port } = resolvePort(given);
-  const etcd = etcdLimitsOf(given);
-  return {
-    ...port,
-    etcd,
-    settings: resolveSettings({ ...limits, nodeId, address }),
-  };
+  } = given;
+  return limits;
 }
 
 /** Calls that take longer get the rest of their time while the engine closes. */

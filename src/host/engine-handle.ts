@@ -1,3 +1,4 @@
+import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import { type ChangeSource, Changes } from "../client/api/changes.ts";
 import type { LeaderInfo, MembershipSnapshot } from "../client/api/client-types.ts";
 import type { ClusterState } from "../client/api/recipe-scope.ts";
@@ -122,7 +123,8 @@ export abstract class EngineHandle implements AsyncDisposable {
    *   console.log(leader === undefined ? "no leader" : `node ${leader.leaderId} leads`);
    * }
    */
-  leaderChangeNotifier(): AsyncIterableIterator<LeaderInfo | undefined> {
+  leaderChangeNotifier(...extra: []): AsyncIterableIterator<LeaderInfo | undefined> {
+    checkNoOptions("leaderChangeNotifier", extra);
     return new Changes(this.#node.leader, { keepAlive: this.keepAlive });
   }
 
@@ -135,14 +137,16 @@ export abstract class EngineHandle implements AsyncDisposable {
    *   console.log(`voters ${members}, learners ${learners}`);
    * }
    */
-  watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
+  watchMembership(...extra: []): AsyncIterableIterator<MembershipSnapshot> {
+    checkNoOptions("watchMembership", extra);
     return new Changes(this.#node.membership, { keepAlive: this.keepAlive });
   }
 
   abstract close(): Promise<void>;
 
   /** An alias of `close`. */
-  stop(): Promise<void> {
+  stop(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("stop", extra);
     return this.close();
   }
 

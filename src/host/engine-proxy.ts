@@ -1,6 +1,7 @@
 import { isEngineError } from "../base/errors.ts";
 import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
 import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
+import { checkNoOptions } from "../client/api/arguments/no-options.ts";
 import type { MemberClock } from "../client/api/member-clocks.ts";
 import { traced } from "../client/api/traced.ts";
 import type { DriverMetrics } from "../member/node/driver/metrics/metrics.ts";
@@ -44,7 +45,8 @@ export abstract class EngineProxy extends EngineHandle {
   }
 
   /** Fetches the node's counters since it last started, and its current queue lengths. */
-  async metrics(): Promise<DriverMetrics> {
+  async metrics(...extra: []): Promise<DriverMetrics> {
+    checkNoOptions("metrics", extra);
     return (await traced(this.control({ method: "metrics", args: [] }))) as DriverMetrics;
   }
 }

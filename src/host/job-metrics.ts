@@ -1,4 +1,5 @@
 import { isEngineError } from "../base/errors.ts";
+import { checkNoOptions } from "../client/api/arguments/no-options.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import { within } from "../console/health/read-health.ts";
 import { readJobMetrics } from "../console/metrics/read-job-metrics.ts";
@@ -28,7 +29,9 @@ const timeoutMsMax = 10_000;
  */
 export async function jobMetrics(
   source: Engine | RemoteClient | PromiseLike<Engine | RemoteClient>,
+  ...extra: []
 ): Promise<string> {
+  checkNoOptions("jobMetrics", extra);
   if (!isPromised(source)) return await metricsOf(source, timeoutMsMax);
   return await sourceGate(source).call({ timeoutMs: timeoutMsMax }, (given, left) =>
     metricsOf(given, left.timeoutMs),

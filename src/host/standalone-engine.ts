@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import type { MembershipSnapshot } from "../client/api/client-types.ts";
 import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
 import { EmbeddedEngine, type EngineConfig } from "./embedded-engine.ts";
@@ -35,7 +36,8 @@ export class StandaloneEngine implements AsyncDisposable {
   }
 
   /** Starts the engine and listens. Fails like `EmbeddedEngine.start`, leaving nothing open. */
-  static async start(given: StartArgument<EngineConfig>): Promise<StandaloneEngine> {
+  static async start(given: StartArgument<EngineConfig>, ...extra: []): Promise<StandaloneEngine> {
+    checkNoOptions("start", extra);
     const config: EngineConfig = startConfigOf<EngineConfig>(given);
     const alone = config.listen === undefined && config.initialCluster === undefined;
     const hasDefaultAddress = config.advertise === undefined;
@@ -47,7 +49,11 @@ export class StandaloneEngine implements AsyncDisposable {
   }
 
   /** Serves until `signal` aborts, then closes. Rejects if the node fails to start or crashes. */
-  static async run(config: EngineConfig & { readonly signal: AbortSignal }): Promise<void> {
+  static async run(
+    config: EngineConfig & { readonly signal: AbortSignal },
+    ...extra: []
+  ): Promise<void> {
+    checkNoOptions("run", extra);
     const { signal } = config;
     const server = await StandaloneEngine.start(config);
     const close = (): void => void server.close();
@@ -64,17 +70,20 @@ export class StandaloneEngine implements AsyncDisposable {
   }
 
   /** Yields the current members, then each change. See `EmbeddedEngine.watchMembership`. */
-  watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
+  watchMembership(...extra: []): AsyncIterableIterator<MembershipSnapshot> {
+    checkNoOptions("watchMembership", extra);
     return this.engine.watchMembership();
   }
 
   /** Transfers leadership, lets in-flight calls finish, and closes. Idempotent; never rejects. */
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     return this.engine.close();
   }
 
   /** An alias of `close`. */
-  stop(): Promise<void> {
+  stop(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("stop", extra);
     return this.close();
   }
 

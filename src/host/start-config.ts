@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { EngineError } from "../base/errors.ts";
-import { nearest } from "../client/api/arguments/nearest.ts";
 import { shownArgument } from "../client/api/arguments/shown-argument.ts";
 import { checkTypedPath } from "../platform/user-files/typed-path.ts";
+import { nearest } from "../raft/nearest.ts";
 import { warnOfGarbledNames } from "./variable-names.ts";
 
 /** The first argument of `start`: a path, a `file:` URL, or the settings including `dataDir`. */
@@ -22,7 +22,11 @@ export function startConfigOf<Config extends { readonly dataDir: string }>(
 ): Config {
   warnOfGarbledNames(process.env);
   const given =
-    typeof config === "string" || isUrl(config) ? { ...settings, dataDir: config } : config;
+    typeof config === "string" || isUrl(config)
+      ? { ...settings, dataDir: config }
+      : settings
+        ? { ...config, ...settings }
+        : config;
   const dataDir: unknown = given?.dataDir;
   if (isUrl(dataDir) || (typeof dataDir === "string" && dataDir !== "")) {
     const path = directoryPath(dataDir);

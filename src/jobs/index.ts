@@ -4,6 +4,7 @@
  */
 
 export type {
+  BulkOptions,
   FailureGroup,
   FailureReport,
   FailuresOptions,

@@ -1,6 +1,6 @@
 import { EngineError } from "../base/errors.ts";
-import { isFunction, isObject } from "../client/api/arguments/checks.ts";
-import { declareCall } from "../client/api/arguments/declare-call.ts";
+import { isAnything, isFunction, isObject } from "../client/api/arguments/checks.ts";
+import { declareCall, declareOptions } from "../client/api/arguments/declare-call.ts";
 import { type SimulatedTest, type SimulateOptions, simulate } from "./simulate.ts";
 import { SimulationError } from "./simulation-error.ts";
 import type { SimulationResult } from "./simulation-result.ts";
@@ -31,6 +31,11 @@ export interface SeedsResult {
 }
 
 const checkSimulateSeeds = declareCall("simulateSeeds", { options: isObject, test: isFunction });
+const checkRange = declareOptions<SeedRange>("forEachSeed", {
+  from: isAnything,
+  to: isAnything,
+  onFailure: isFunction,
+});
 
 /**
  * Runs `test` once per seed, like `simulate`. The first seed runs twice, to detect tests that are
@@ -54,6 +59,7 @@ export async function forEachSeed(
   range: SeedRange,
   run: (seed: number) => Promise<SimulationResult>,
 ): Promise<SeedsResult> {
+  checkRange(range);
   const { first, last } = seedsOf(range);
   const total = { seeds: 0, virtualMs: 0, events: 0, faults: 0 };
   try {

@@ -1,3 +1,4 @@
+import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import { WorldClock } from "../simulator/world/world-clock.ts";
 
 /**
@@ -6,7 +7,8 @@ import { WorldClock } from "../simulator/world/world-clock.ts";
  */
 export class SimulatedClock extends WorldClock {
   /** Resolves after `delayMs` of virtual time, or rejects with `signal.reason` on abort. */
-  sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
+  sleep(delayMs: number, signal?: AbortSignal, ...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("sleep", extra);
     return new Promise((resolve, reject) => {
       const onAbort = (): void => {
         timer.cancel();
@@ -22,7 +24,8 @@ export class SimulatedClock extends WorldClock {
   }
 
   /** Like `AbortSignal.timeout`: aborts with a `TimeoutError` after `delayMs` of virtual time. */
-  abortAfter(delayMs: number): AbortSignal {
+  abortAfter(delayMs: number, ...extra: []): AbortSignal {
+    checkNoOptions("abortAfter", extra);
     const controller = new AbortController();
     this.setTimer(delayMs, () =>
       controller.abort(new DOMException(`timed out after ${delayMs} ms`, "TimeoutError")),

@@ -1,8 +1,11 @@
 import { EngineError } from "../base/errors.ts";
+import { isArray } from "../client/api/arguments/checks.ts";
+import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import type { ConnectOptions } from "../client/connections/connect-options.ts";
 import { connectLazilyOver } from "../client/remote/connect.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import type { RoleKind } from "../raft/effects.ts";
+import { checkOptionNames } from "../raft/unknown-option.ts";
 import { SimulatedTransport } from "../simulator/client/simulated-transport.ts";
 import type { SimulatedNode } from "../simulator/cluster/simulated-node.ts";
 import type { Prng } from "../simulator/prng.ts";
@@ -93,12 +96,14 @@ export class SimulatedCluster {
   }
 
   /** Advances virtual time by `durationMs` milliseconds. */
-  advance(durationMs: number): Promise<void> {
+  advance(durationMs: number, ...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("advance", extra);
     return this.clock.sleep(durationMs);
   }
 
   /** Advances virtual time until `condition` is true. Rejects after `withinMs`. */
-  async until(condition: () => boolean, withinMs = 60_000): Promise<void> {
+  async until(condition: () => boolean, withinMs = 60_000, ...extra: []): Promise<void> {
+    checkNoOptions("until", extra);
     const deadlineMs = this.clock.nowMs() + withinMs;
     while (!condition()) {
       if (this.clock.nowMs() >= deadlineMs) {
@@ -113,7 +118,12 @@ export class SimulatedCluster {
    * unsynced data. The node stays down until `restart` or `heal`. Resolves to the node's id once
    * its connections have closed, which takes a few milliseconds of virtual time.
    */
-  async crash(target: NodeTarget, how: "process" | "power" = "process"): Promise<number> {
+  async crash(
+    target: NodeTarget,
+    how: "process" | "power" = "process",
+    ...extra: []
+  ): Promise<number> {
+    checkNoOptions("crash", extra);
     const node = await this.#resolve(target);
     this.#simulation.faults.count("crash", `crash of node ${node.id} (${how})`);
     node.crash(how);
@@ -123,12 +133,14 @@ export class SimulatedCluster {
   }
 
   /** Starts a node that is down. */
-  restart(id: number): void {
+  restart(id: number, ...extra: []): void {
+    checkNoOptions("restart", extra);
     this.#node(id).start();
   }
 
   /** Freezes a node like a long GC pause. Resolves to its id as soon as the pause starts. */
-  async pause(target: NodeTarget, durationMs: number): Promise<number> {
+  async pause(target: NodeTarget, durationMs: number, ...extra: []): Promise<number> {
+    checkNoOptions("pause", extra);
     const node = await this.#resolve(target);
     this.#simulation.faults.count("pause", `pause of node ${node.id} for ${durationMs} ms`);
     node.process?.pause(durationMs);
@@ -136,7 +148,8 @@ export class SimulatedCluster {
   }
 
   /** Disconnects a node and the clients on its machine from other nodes. Resolves to its id. */
-  async isolate(target: NodeTarget): Promise<number> {
+  async isolate(target: NodeTarget, ...extra: []): Promise<number> {
+    checkNoOptions("isolate", extra);
     const { id } = await this.#resolve(target);
     this.partition([id]);
     return id;
@@ -144,6 +157,10 @@ export class SimulatedCluster {
 
   /** Cuts all connections between these groups of nodes. Unlisted nodes form one more group. */
   partition(...groups: readonly (readonly number[])[]): void {
+    for (const group of groups) {
+      checkNoOptions("partition", [group]);
+      isArray(group, "partition", "each group");
+    }
     const { cluster, faults } = this.#simulation;
     for (const id of groups.flat()) this.#node(id);
     const groupOf = (id: number) => groups.findIndex((group) => group.includes(id));
@@ -157,6 +174,7 @@ export class SimulatedCluster {
 
   /** Injects a fault now, which later ends on its own. A `target` of 0 means the leader. */
   inject(fault: FaultNow): void {
+    checkOptionNames("inject", fault, Object.keys(faultFields));
     this.#simulation.faults.inject(fault);
   }
 
@@ -164,12 +182,14 @@ export class SimulatedCluster {
    * Repairs all connections and disks, starts all nodes, and stops random faults. The cluster then
    * needs a few election timeouts to recover.
    */
-  heal(): void {
+  heal(...extra: []): void {
+    checkNoOptions("heal", extra);
     this.#simulation.faults.heal();
   }
 
   /** Adds a line to the events in the failure report. The line also affects `hash`. */
-  note(text: string): void {
+  note(text: string, ...extra: []): void {
+    checkNoOptions("note", extra);
     this.#simulation.cluster.world.note(`note: ${text}`, 0, 0);
   }
 
@@ -204,3 +224,15 @@ function viewOf({ id, address, process, driver }: SimulatedNode): SimulatedNodeV
 }
 
 const untilStepMs = 10;
+
+type FieldOf<Union> = Union extends unknown ? keyof Union : never;
+/** The compiler asks for the fields of a new kind of fault. */
+const faultFields: Record<FieldOf<FaultNow>, true> = {
+  ...{ kind: true, target: true, how: true, downMs: true, during: true },
+  ...{ all: true, swaps: true, durationMs: true, shape: true, side: true },
+  ...{ rate: true, from: true, to: true, factor: true, byMs: true },
+  ...{ roomBytes: true, operation: true, state: true, events: true, afterMs: true },
+  ...{ level: true, whileRunning: true, awaitsWitnesses: true, hidesWitnesses: true, among: true },
+  ...{ action: true, choice: true, status: true, version: true, isImpatient: true },
+  ...{ atElection: true, pulls: true },
+};

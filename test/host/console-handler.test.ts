@@ -176,7 +176,7 @@ describe("consoleHandler", () => {
   });
 
   it.each([
-    [{ readonly: true }, "unknown option readonly"],
+    [{ readonly: true }, 'unknown option "readonly"; did you mean readOnly?'],
     [{ readOnly: "true" }, "readOnly must be"],
     [{ basePath: "admin" }, "basePath must be"],
     [{ origins: ["ops.test"] }, "origins must be"],

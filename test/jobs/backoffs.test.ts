@@ -183,11 +183,12 @@ describe("jobs that back off", () => {
 });
 
 describe("the options of runAllNow and retryAll", () => {
-  it("are refused if they look like a selection", async () => {
+  it("are refused unless they are a valid selection", async () => {
     const { jobs } = await mixedQueue();
     const [group] = (await jobs.failures()).groups;
     const wrong = [
       ...["backoff", group, group!.key, { only: "backof" }, { only: "" }, { onyl: "failing" }],
+      ...[3, "SIGHUP", { ok: true }, await jobs.counts()],
       ...[{ filter: "backoff" }, { backoffOnly: true }, { faliure: "x" }, { failure: "down" }],
     ];
     const refused = { code: "INVALID_REQUEST" };
@@ -199,15 +200,6 @@ describe("the options of runAllNow and retryAll", () => {
     await expect(jobs.list("failed", onlyBackoff)).rejects.toMatchObject(refused);
     await expect(jobs.list("active", { failure: group!.key })).rejects.toMatchObject(refused);
     expect((await jobs.counts()).delayed).toBe(2);
-  });
-
-  it("are ignored if they are the argument of a callback", async () => {
-    const { jobs } = await mixedQueue();
-    const results = [await jobs.counts(), await jobs.status(), await jobs.get("failing")];
-    const given = [3, null, "SIGHUP", new Date(), new Event("click"), { ok: true }, ...results];
-    await Promise.all(given.map(jobs.retryAll, jobs));
-    await Promise.all(given.map(jobs.runAllNow.bind(jobs)));
-    expect((await jobs.counts()).delayed).toBe(0);
   });
 });
 

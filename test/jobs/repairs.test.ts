@@ -101,6 +101,28 @@ it("deletes a queue with jobs in every state, and its settings", async () => {
   expect((await client.scanPrefix("_coordination/jobs/")).entries).toEqual([]);
 });
 
+it.each([
+  { call: "removeAll", state: "waiting", first: ["waiting"] },
+  { call: "cancelAll", state: "waiting", first: ["waiting"] },
+  { call: "runAllNow", state: "delayed", first: [] },
+  { call: "retryAll", state: "failed", first: [] },
+] as const)("$call changes only the group that it names", async ({ call, state, first }) => {
+  const { jobs } = await testQueue();
+  const delayMs = state === "delayed" ? 1e9 : 0;
+  const groups = ["noisy", "other", "noisy", "other", undefined];
+  await jobs.addMany(groups.map((group) => ({ data: 1, group, delayMs, attempts: 1 })));
+  if (state === "failed") {
+    await using _ = jobs.work(() => Promise.reject(new Error("down")), { onError: vi.fn() });
+    await expect.poll(() => jobs.counts()).toMatchObject({ failed: 5 });
+  }
+  const change = (options: unknown) => Reflect.apply(jobs[call], jobs, [...first, options]);
+  for (const options of [{ group: undefined }, { tenant: "noisy" }, "noisy"])
+    await expect(change(options)).rejects.toMatchObject({ code: "INVALID_REQUEST" });
+  expect(await change({ group: "noisy" })).toBe(2);
+  const left = (await jobs.list(state)).jobs.map(({ group }) => group);
+  expect(left.sort()).toEqual(["other", "other", undefined]);
+});
+
 it("refuses a misspelled queue, and does not report an interrupted change as refused", async () => {
   const { jobs, client } = await testQueue();
   const typo = queue(client, "typo");

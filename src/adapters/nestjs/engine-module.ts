@@ -1,5 +1,6 @@
 import { isArray, isFunction, isOptions, optional } from "../../client/api/arguments/checks.ts";
 import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { EngineOfApp, StartEngine } from "../engine-of-app.ts";
 
 /** Injection token for the engine's client: `@Inject(ENGINE_CLIENT) client: EngineClient`. */
@@ -50,7 +51,8 @@ const checkForRootAsync = declareCall("EngineModule.forRootAsync", {
  */
 export class EngineModule {
   /** Creates the module with the engine that `start` returns. */
-  static forRoot(start: StartEngine): EngineModuleDefinition {
+  static forRoot(start: StartEngine, ...extra: []): EngineModuleDefinition {
+    checkNoOptions("forRoot", extra);
     checkForRoot({ start });
     return definitionOf({ useFactory: () => start() });
   }

@@ -18,7 +18,12 @@ import { Lock } from "./lock.ts";
 import { SETTING_CHECKS, SETTING_DEFAULTS, type Settings, withSettings } from "./settings.ts";
 import { type RedlockAbortSignal, whileExtended } from "./while-extended.ts";
 
-const settingsCheck = isOptions<Settings>(SETTING_CHECKS);
+const isKnownSettings = isOptions<Settings>(SETTING_CHECKS);
+/** The settings are Redlock's, which ignores those that it does not know. */
+const settingsCheck: typeof isKnownSettings = (settings, call, name) => {
+  const known = Object.keys(SETTING_CHECKS).map((one) => [one, Object(settings)[one]]);
+  isKnownSettings(Object.fromEntries(known), call, name);
+};
 const checkNew = declareCall("new Redlock", { client: isClient, settings: settingsCheck });
 const checkAcquire = declareCall("acquire", { resources: isArray, settings: settingsCheck });
 const checkExtend = declareCall("extend", { settings: settingsCheck });

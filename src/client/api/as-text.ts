@@ -1,4 +1,5 @@
 import { refuseArgument } from "./arguments/checks.ts";
+import { checkNoOptions } from "./arguments/no-options.ts";
 import { shownArgument } from "./arguments/shown-argument.ts";
 import { toText } from "./to-bytes.ts";
 
@@ -19,7 +20,11 @@ export type AsText<Value> = Value extends Uint8Array
  * for (const { key, value } of entries) console.log(`${key} = ${value}`);
  * for await (const batch of client.watch({ prefix: "config/" })) console.log(asText(batch).events);
  */
-export function asText<Value extends object | undefined>(result: Value): AsText<Value> {
+export function asText<Value extends object | undefined>(
+  result: Value,
+  ...extra: []
+): AsText<Value> {
+  checkNoOptions("asText", extra);
   const isResult =
     typeof result === "object" &&
     !("then" in Object(result) || Symbol.asyncIterator in Object(result));

@@ -1,7 +1,8 @@
 import { EngineError } from "../../base/errors.ts";
 import type { KeySpan } from "../../wire/codec/kv-command.ts";
 import { briefCopy } from "./argument-bytes.ts";
-import { checkOf } from "./arguments/checks.ts";
+import { checkOf, isAnything } from "./arguments/checks.ts";
+import { declareOptions } from "./arguments/declare-call.ts";
 import { shownArgument } from "./arguments/shown-argument.ts";
 import type { Bytes } from "./client-types.ts";
 import { toBytes } from "./to-bytes.ts";
@@ -16,6 +17,13 @@ export type KeySelection =
 /** Checks only the type of a key selection. `spanOf` validates its contents. */
 export const isKeys = checkOf("a key, { prefix } or { start, end }", (value) => {
   return typeof value === "string" || (typeof value === "object" && value !== null);
+});
+
+const checkPrefixed = declareOptions("a selection of keys", { prefix: isAnything });
+/** A misspelled `end` would select all keys after `start`. */
+const checkBounded = declareOptions<{ start: unknown; end?: unknown }>("a selection of keys", {
+  start: isAnything,
+  end: isAnything,
 });
 
 /**
@@ -40,11 +48,13 @@ function spanWith(selection: KeySelection, copyOf: typeof ownCopy): KeySpan {
   }
   if (typeof selection !== "object" || selection === null) throw invalidSelection(selection);
   if ("prefix" in selection) {
+    checkPrefixed(selection);
     const prefix = copyOf(selection.prefix, "prefix");
     if (prefix.length === 0) return { key: Uint8Array.of(0), rangeEnd: new Uint8Array(0) };
     return { key: prefix, rangeEnd: toEndOfPrefix(copyOf(prefix, "prefix")) };
   }
   if (!("start" in selection)) throw invalidSelection(selection);
+  checkBounded(selection);
   const given = copyOf(selection.start, "start");
   // Keys are never empty, so an empty start is equivalent to the smallest possible key.
   const key = given.length === 0 ? Uint8Array.of(0) : given;

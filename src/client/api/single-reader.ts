@@ -1,4 +1,5 @@
 import { EngineError } from "../../base/errors.ts";
+import { checkNoOptions } from "./arguments/no-options.ts";
 import { tracedFailure } from "./traced.ts";
 
 /** The client or recipe that a stream belongs to. */
@@ -72,7 +73,8 @@ export abstract class SingleReader<Item> implements AsyncIterableIterator<Item, 
   }
 
   /** Ends the stream without an error, and drops unread items. Idempotent. */
-  close(): void {
+  close(...extra: []): void {
+    checkNoOptions("close", extra);
     this.#isDropped = true;
     this.#error = undefined;
     this.end(undefined);

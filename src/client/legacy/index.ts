@@ -9,6 +9,7 @@ export {
   userSecret,
   userText,
 } from "../../platform/user-files/user-text.ts";
+export { nearest } from "../../raft/nearest.ts";
 export { CALL_STATUS, type CallStatus, callStatusName } from "../../wire/rpc/call-status.ts";
 export type {
   CallChannel,
@@ -84,7 +85,6 @@ export {
   /** @deprecated */ declareCall,
   /** @deprecated */ declareOptions,
 } from "../api/arguments/declare-call.ts";
-export { /** @deprecated */ nearest } from "../api/arguments/nearest.ts";
 export { /** @deprecated */ shownArgument } from "../api/arguments/shown-argument.ts";
 export {
   /** @deprecated */ type ChangeSource,

@@ -1,6 +1,8 @@
 import { tlsSourceOf } from "../../wire/rpc/client/client-tls.ts";
 import { parseEndpoints } from "../../wire/rpc/endpoints.ts";
-import type { CallOptions, ClusterView } from "../api/client-types.ts";
+import { isAnything } from "../api/arguments/checks.ts";
+import { declareOptions } from "../api/arguments/declare-call.ts";
+import { CALL_CHECKS, type CallOptions, type ClusterView } from "../api/client-types.ts";
 import { CONNECT_DEFAULTS, type ConnectOptions } from "../connections/connect-options.ts";
 import { grpcPorts } from "../connections/default-ports.ts";
 import { withinCluster } from "../connections/known-cluster.ts";
@@ -11,6 +13,15 @@ export type ProbeResult =
   | { readonly kind: "answered"; readonly endpoint: string; readonly view: ClusterView }
   | { readonly kind: "failed"; readonly endpoint: string; readonly reason: string };
 
+const checkProbe = declareOptions<CallOptions & Pick<ConnectOptions, "tls" | "clusterId">>(
+  "probeEndpoints",
+  {
+    ...CALL_CHECKS,
+    tls: isAnything,
+    clusterId: isAnything,
+  },
+);
+
 /**
  * Asks each endpoint once for its view of the cluster. Unlike `connect`, this does not wait for a
  * leader, which makes it useful for diagnosis. Results are in the order of `endpoints`. Rejects
@@ -20,6 +31,7 @@ export async function probeEndpoints(
   endpoints: readonly string[],
   options: CallOptions & Pick<ConnectOptions, "tls" | "clusterId"> = {},
 ): Promise<readonly ProbeResult[]> {
+  checkProbe(options);
   const addresses = parseEndpoints(endpoints);
   const { signal, timeoutMs = CONNECT_DEFAULTS.timeoutMs } = options;
   const { answerBytesMax } = CONNECT_DEFAULTS;

@@ -8,6 +8,7 @@ import type {
 import type { EngineClient } from "../api/engine-client.ts";
 import type { KeySelection } from "../api/key-selection.ts";
 import { checkWatch } from "../api/kv/backend-client.ts";
+import { CLIENT_CALLS } from "../api/kv/client-calls.ts";
 import { PrimaryClient } from "../api/sessions/primary-client.ts";
 import { systemClock } from "../api/system-clock.ts";
 import { traced } from "../api/traced.ts";
@@ -47,6 +48,7 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
    * every member. Rejects with `CLUSTER_UNAVAILABLE` after `readyTimeoutMs`.
    */
   async refresh(options: CallOptions = {}): Promise<void> {
+    CLIENT_CALLS.refresh(options);
     this.checkOpen();
     await this.#backend.refresh(options);
   }

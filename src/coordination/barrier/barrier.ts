@@ -2,6 +2,7 @@ import { EngineError, isEngineError } from "../../base/errors.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import { isNumber } from "../../client/api/arguments/checks.ts";
 import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
 import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
@@ -45,7 +46,9 @@ export function barrier(
   client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   parties: number,
+  ...extra: []
 ): Barrier {
+  checkNoOptions("barrier", extra);
   return withClient(client, (given) => new Barrier(given, name, parties), {
     wait: waits({ bounds: 0 }),
     reset: waits({ bounds: 0 }),

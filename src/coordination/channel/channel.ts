@@ -2,6 +2,7 @@ import { types } from "node:util";
 import { EngineError } from "../../base/errors.ts";
 import { isBoolean } from "../../client/api/arguments/checks.ts";
 import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
 import { tracedError } from "../../client/api/traced.ts";
 import { CHANNEL_VALUE_BYTES_MAX } from "../../wire/codec/channel.ts";
@@ -51,7 +52,9 @@ const checkSubscribe = declareOptions<SubscribeOptions>("subscribe", {
 export function channel<T = unknown>(
   client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
+  ...extra: []
 ): Channel<T> {
+  checkNoOptions("channel", extra);
   return withClient<Channel<T>>(client, (given) => new Channel(given, name), {
     publish: waits({ data: 0, bounds: 1 }),
     subscribe: waits({ bounds: 0 }),
@@ -67,7 +70,8 @@ export class Channel<T = unknown> {
   readonly #client: CoordinationClient;
 
   /** Use `channel` instead of calling the constructor. */
-  constructor(client: CoordinationClient, name: string) {
+  constructor(client: CoordinationClient, name: string, ...extra: []) {
+    checkNoOptions("channel", extra);
     checkChannel({ client, name });
     if (name === "") throw new EngineError("INVALID_REQUEST", "the name of a channel is empty");
     checkChannelName(name);

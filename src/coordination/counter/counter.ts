@@ -1,6 +1,11 @@
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import { isNumber } from "../../client/api/arguments/checks.ts";
 import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
+import {
+  checkNoOptions,
+  hasOptions,
+  rejectOptions,
+} from "../../client/api/arguments/no-options.ts";
 import { CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
 import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 import { checkTtl, expiresAtOf, isTime } from "../../client/api/kv/ttl.ts";
@@ -52,7 +57,9 @@ const sessionTtlMs = 30_000;
 export function counter(
   client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
+  ...extra: []
 ): Counter {
+  checkNoOptions("counter", extra);
   return withClient(client, (given) => new Counter(given, name), {
     get: waits({ bounds: 0 }),
     add: waits(),
@@ -144,7 +151,8 @@ export class Counter implements AsyncDisposable {
    * Waits for pending additions and closes the session. If no node responds, they reject with
    * `OUTCOME_UNKNOWN` after a second or two. Safe to call more than once. Never rejects.
    */
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     this.#closed ??= this.#end();
     return this.#closed;
   }

@@ -1,3 +1,8 @@
+import {
+  checkNoOptions,
+  hasOptions,
+  rejectOptions,
+} from "../../client/api/arguments/no-options.ts";
 import type { Bytes, CallOptions, PutResult } from "../../client/api/client-types.ts";
 import type { PutOptions } from "../../client/api/engine-client.ts";
 import type { Held } from "../lock/held.ts";
@@ -47,7 +52,8 @@ export class HeldLeadership implements Leadership {
     return this.#hold.isReleased;
   }
 
-  assertHeld(): void {
+  assertHeld(...extra: []): void {
+    checkNoOptions("assertHeld", extra);
     this.#hold.assertHeld();
   }
 
@@ -59,7 +65,8 @@ export class HeldLeadership implements Leadership {
     return this.#hold.delete(key, options);
   }
 
-  txn(): HeldTxn {
+  txn(...extra: []): HeldTxn {
+    checkNoOptions("txn", extra);
     return this.#hold.txn();
   }
 
@@ -67,7 +74,8 @@ export class HeldLeadership implements Leadership {
     return this.#hold.setValue(value, options);
   }
 
-  resign(): Promise<void> {
+  resign(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("resign", extra);
     return this.#hold.release();
   }
 

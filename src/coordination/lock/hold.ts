@@ -1,4 +1,9 @@
 import { EngineError, isEngineError } from "../../base/errors.ts";
+import {
+  checkNoOptions,
+  hasOptions,
+  rejectOptions,
+} from "../../client/api/arguments/no-options.ts";
 import type { Bytes, CallOptions, PutResult } from "../../client/api/client-types.ts";
 import type { PutOptions } from "../../client/api/engine-client.ts";
 import { checkPut } from "../../client/api/kv/encoding-client.ts";
@@ -77,7 +82,8 @@ export class Hold implements Lock, TxnGuard {
     return this.#released !== undefined;
   }
 
-  assertHeld(): void {
+  assertHeld(...extra: []): void {
+    checkNoOptions("assertHeld", extra);
     if (this.isHeld) return;
     // After a stall, the lease's timer may not have fired yet, so expire the lease here.
     this.#setup.place.ownership.expireIfDue();
@@ -104,7 +110,8 @@ export class Hold implements Lock, TxnGuard {
     return results[0]?.kind === "delete" && results[0].deleted > 0;
   }
 
-  txn(): HeldTxn {
+  txn(...extra: []): HeldTxn {
+    checkNoOptions("txn", extra);
     return new HeldTxn(this);
   }
 
@@ -134,7 +141,8 @@ export class Hold implements Lock, TxnGuard {
   }
 
   /** Aborts the signal and then leaves the queue. See `QueueEntry.leave`. */
-  release(): Promise<void> {
+  release(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("release", extra);
     if (this.#released === undefined) {
       this.#end("was released by its holder");
       this.#released = this.#setup.place.leave();

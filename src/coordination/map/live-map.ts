@@ -1,6 +1,7 @@
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import type { Clock } from "../../base/ports/clock.ts";
 import { abortable } from "../../base/timing/sleep.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { CallOptions } from "../../client/api/client-types.ts";
 import { systemClock } from "../../client/api/system-clock.ts";
 import { toBytes, toText } from "../../client/api/to-bytes.ts";
@@ -164,26 +165,30 @@ export class LiveMap<T> implements AsyncDisposable {
    *   `RATE_LIMITED` while it exceeds its limits, or the error that stopped it. All other reads
    *   throw the same errors.
    */
-  get(key: string): T | undefined {
+  get(key: string, ...extra: []): T | undefined {
+    checkNoOptions("get", extra);
     this.#assertReadable();
     return this.#shown.get(key)?.value;
   }
 
   /** Returns whether the map has a valid value for the key. */
-  has(key: string): boolean {
+  has(key: string, ...extra: []): boolean {
+    checkNoOptions("has", extra);
     this.#assertReadable();
     return this.#shown.has(key);
   }
 
   /** Returns the keys in string order, as a frozen array that later changes do not affect. */
-  keys(): readonly string[] {
+  keys(...extra: []): readonly string[] {
+    checkNoOptions("keys", extra);
     this.#assertReadable();
     this.#sorted ??= Object.freeze([...this.#shown.keys()].sort());
     return this.#sorted;
   }
 
   /** Returns the key-value pairs, sorted by key. */
-  entries(): [string, T][] {
+  entries(...extra: []): [string, T][] {
+    checkNoOptions("entries", extra);
     return this.keys().map((key) => [key, this.#shown.get(key)?.value as T]);
   }
 
@@ -256,9 +261,9 @@ export class LiveMap<T> implements AsyncDisposable {
    * @throws EngineError `RATE_LIMITED` if the map already has 10,000 streams. An error that makes
    *   the map fail is thrown by the iteration. If the map recovers, open a new stream.
    */
-  changes({
-    signal,
-  }: Pick<CallOptions, "signal"> = {}): AsyncIterableIterator<MapChanges<T>, undefined> {
+  changes(options?: Pick<CallOptions, "signal">): AsyncIterableIterator<MapChanges<T>, undefined> {
+    MAP_CALLS.changes(options);
+    const signal = options?.signal;
     this.#assertOpen();
     signal?.throwIfAborted();
     this.#assertCapacity(this.#readers);
@@ -276,7 +281,8 @@ export class LiveMap<T> implements AsyncDisposable {
   }
 
   /** Stops watching. Pending waits reject with `CLOSED`. Safe to call more than once. */
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     this.#finish("closed", undefined);
   }
 

@@ -75,6 +75,7 @@ const writeChecks = { ...CALL_CHECKS, visible: isBoolean };
 export const MAP_CALLS = {
   ready: declareOptions<CallOptions>("ready", CALL_CHECKS),
   at: declareOptions<CallOptions>("at", CALL_CHECKS),
+  changes: declareOptions<Pick<CallOptions, "signal">>("changes", { signal: CALL_CHECKS.signal }),
   delete: declareOptions<MapWriteOptions>("delete", writeChecks),
   set: declareOptions<MapSetOptions>("set", { ...writeChecks, ttlMs: isNumber, expiresAt: isTime }),
 } as const;

@@ -1,4 +1,5 @@
 import { EngineError } from "../../base/errors.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
 import type { ClientGate } from "./start-gate.ts";
 
@@ -36,7 +37,8 @@ export class EarlyStream<Item> implements AsyncIterableIterator<Item, undefined>
     return this;
   }
 
-  async ready(): Promise<unknown> {
+  async ready(...extra: []): Promise<unknown> {
+    checkNoOptions("ready", extra);
     await this.#opening;
     if (this.#stream === undefined) throw this.#error;
     return await this.#stream.ready?.();

@@ -8,6 +8,7 @@ import {
   isText,
 } from "../../client/api/arguments/checks.ts";
 import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import {
   CALL_CHECKS,
   type CallOptions,
@@ -242,7 +243,7 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     const watch = this.#client.watch({ prefix: this.prefix + prefix }, rest);
     const events = this.#eventsOf(watch);
     const wrapped: RecordWatch<Output> = {
-      ready: () => watch.ready(),
+      ready: (...extra) => watch.ready(...extra),
       next: () => events.next(),
       // A generator would not close the watch while it waits, or before its first step.
       return: async () => {
@@ -297,19 +298,22 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
     return (await runningOn(client, () => inTurn(client, full, wait, run))) as Output;
   }
 
-  in(tx: Transaction): TransactionRecords<Output, Input> {
+  in(tx: Transaction, ...extra: []): TransactionRecords<Output, Input> {
+    checkNoOptions("in", extra);
     check.in({ tx });
     const unseen = this.#unseenIn(tx);
-    const get = async (key: string): Promise<Output | undefined> => {
+    const get = async (key: string, ...extra: []): Promise<Output | undefined> => {
+      checkNoOptions("get", extra);
       check.get({ key });
       const bytes = await tx.get(this.prefix + key);
       return bytes && (await this.#codec.decode(key, bytes, unseen));
     };
     return {
       get,
-      getMany: async (keys) => {
+      getMany: async (keys, ...extra) => {
+        checkNoOptions("getMany", extra);
         check.getMany({ keys });
-        return await Promise.all(keys.map(get));
+        return await Promise.all(keys.map((key) => get(key)));
       },
       list: async (selection) => {
         check.listIn({ options: selection });
@@ -325,7 +329,8 @@ class JsonRecords<Output, Input> implements Records<Output, Input> {
         const meanwhile = restore?.(json, () => true) ?? json;
         return (tx as Attempt).putWhenValid(this.prefix + key, meanwhile, valid, options);
       },
-      delete: (key) => {
+      delete: (key, ...extra) => {
+        checkNoOptions("delete", extra);
         check.delete({ key });
         tx.delete(this.prefix + key);
         unseen.forget(key);

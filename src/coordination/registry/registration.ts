@@ -2,6 +2,7 @@ import { EngineError, isEngineError } from "../../base/errors.ts";
 import type { Backoff } from "../../base/timing/backoff.ts";
 import { abortable, sleep } from "../../base/timing/sleep.ts";
 import { declareOptions } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import { type Bytes, CALL_CHECKS, type CallOptions } from "../../client/api/client-types.ts";
 import { RELEASE_TIMEOUT_MS } from "../../client/api/kv/release.ts";
 import { restacked } from "../../client/api/traced.ts";
@@ -100,7 +101,8 @@ export class Registration<T> implements AsyncDisposable {
    * Deregisters the instance. Resolves when its key is deleted, or is certain to expire with its
    * lease. Safe to call more than once.
    */
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     if (!this.#ended.signal.aborted) {
       this.#end("closed", new EngineError("CLOSED", `${this.#setup.what} was deregistered`));
     }

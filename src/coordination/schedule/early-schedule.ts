@@ -1,4 +1,5 @@
 import { EngineError } from "../../base/errors.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import { systemClock } from "../../client/api/system-clock.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
 import type { ClientGate } from "../promised/start-gate.ts";
@@ -44,7 +45,8 @@ export class EarlySchedule implements Schedule {
     return this.#ended.signal;
   }
 
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     if (this.#real !== undefined) return await this.#real.close();
     this.#leave();
     this.#ended.abort(new EngineError("CLOSED", `${this.#setup.what} was closed`));

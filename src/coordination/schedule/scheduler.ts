@@ -1,6 +1,7 @@
 import { EngineError, isEngineError } from "../../base/errors.ts";
 import type { Timer } from "../../base/ports/clock.ts";
 import type { Backoff } from "../../base/timing/backoff.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { KeyRecord } from "../../client/api/watch-types.ts";
 import { towardDate } from "../internal/date-alarm.ts";
 import { LazySignal } from "../internal/lazy-signal.ts";
@@ -159,7 +160,8 @@ export class Scheduler implements Schedule {
     return this.#ended.signal;
   }
 
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     this.#setup.health.close();
     this.#end(new EngineError("CLOSED", `${this.#setup.what} was closed`));
     const kept = this.#setup.ports.clock.keepProcess?.();

@@ -1,5 +1,6 @@
 import { isFunction, isOptions } from "../../client/api/arguments/checks.ts";
 import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
 import { heldByCaller } from "../internal/task.ts";
 import { ACQUIRE_CHECKS, type AcquireOptions, acquire, whileHeld } from "../lock/acquire.ts";
@@ -44,7 +45,9 @@ export function semaphore(
   client: CoordinationClient | PromiseLike<CoordinationClient>,
   name: string,
   limit: number,
+  ...extra: []
 ): Semaphore {
+  checkNoOptions("semaphore", extra);
   checkSemaphore({ client, name });
   return withClient(client, (given) => newSemaphore(given, name, limit), {
     withPermit: waits({ bounds: 1 }),

@@ -8,6 +8,7 @@ import {
   isOptions,
 } from "../../client/api/arguments/checks.ts";
 import { declareCall } from "../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { Bytes, CallOptions, KeyValue } from "../../client/api/client-types.ts";
 import { isKeys, type KeySelection } from "../../client/api/key-selection.ts";
 import { isLease, leaseIdOf } from "../../client/api/kv/lease.ts";
@@ -114,7 +115,8 @@ export class Attempt implements Transaction {
     return this.#reads.isStale;
   }
 
-  async get(key: Bytes): Promise<Uint8Array | undefined> {
+  async get(key: Bytes, ...extra: []): Promise<Uint8Array | undefined> {
+    checkNoOptions("get", extra);
     this.#checkOpen();
     checkGet({ key });
     const name = nameOf(key);
@@ -123,7 +125,8 @@ export class Attempt implements Transaction {
     return record && new Uint8Array(record.value);
   }
 
-  async getString(key: Bytes): Promise<string | undefined> {
+  async getString(key: Bytes, ...extra: []): Promise<string | undefined> {
+    checkNoOptions("getString", extra);
     const value = await this.get(key);
     return value && toText(value, "the value");
   }
@@ -155,7 +158,8 @@ export class Attempt implements Transaction {
     return { entries: names.slice(0, limit).map((name) => merged.get(name)!) };
   }
 
-  async scanPrefix(prefix: Bytes): Promise<TransactionRange> {
+  async scanPrefix(prefix: Bytes, ...extra: []): Promise<TransactionRange> {
+    checkNoOptions("scanPrefix", extra);
     checkScanPrefix({ prefix });
     return await this.range({ prefix });
   }
@@ -211,13 +215,15 @@ export class Attempt implements Transaction {
     return this.#attached.get(name) as Part;
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, ...extra: []): void {
+    checkNoOptions("delete", extra);
     this.#checkOpen();
     checkDelete({ key });
     this.#writes.set(nameOf(key), undefined);
   }
 
-  deleteRange(selection: KeySelection): void {
+  deleteRange(selection: KeySelection, ...extra: []): void {
+    checkNoOptions("deleteRange", extra);
     this.#checkOpen();
     checkDeleteRange({ selection });
     const span = spanOfSelection(selection);

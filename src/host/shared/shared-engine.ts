@@ -1,5 +1,10 @@
 import { randomUUID } from "node:crypto";
 import type { EngineError } from "../../base/errors.ts";
+import {
+  checkNoOptions,
+  hasOptions,
+  rejectOptions,
+} from "../../client/api/arguments/no-options.ts";
 import { Changes } from "../../client/api/changes.ts";
 import type { LeaderInfo, MembershipSnapshot } from "../../client/api/client-types.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
@@ -11,7 +16,7 @@ import { acrossTakeover } from "../../member/server/local/across-takeover.ts";
 import { guardedLogger } from "../../member/server/observability/guarded-hooks.ts";
 import { ENGINE_DEFAULTS } from "../../member/server/settings/options.ts";
 import { nodeClock } from "../../store/storage/node/node-clock.ts";
-import type { EngineConfig } from "../embedded-engine.ts";
+import { checkSettingNames, type EngineConfig } from "../embedded-engine.ts";
 import type { Engine } from "../engine.ts";
 import type { DirectoryAccess } from "../engine-handle.ts";
 import { EngineProxy, memberClocksOf } from "../engine-proxy.ts";
@@ -19,6 +24,7 @@ import { explainLimit, limitsOf } from "../limits-in-force.ts";
 import { type StartArgument, startConfigOf } from "../start-config.ts";
 import type { WaitReadyOptions } from "../wait-ready.ts";
 import { ClusterStop } from "./cluster-stop.ts";
+import { engineSettingsOf } from "./engine-settings.ts";
 import type { HostElection } from "./host-election.ts";
 import type { HostInfo } from "./host-source.ts";
 import type { HostStatus } from "./host-status.ts";
@@ -112,6 +118,7 @@ export class SharedEngine extends EngineProxy implements Engine {
     settings?: Omit<SharedConfig, "dataDir">,
   ): Promise<SharedEngine> {
     const given = startConfigOf<SharedConfig>(config, settings);
+    checkSettingNames(engineSettingsOf(given));
     return new SharedEngine(await traced(useDirectory(given), given), given);
   }
 
@@ -120,7 +127,8 @@ export class SharedEngine extends EngineProxy implements Engine {
    * When the host changes, calls wait, watches resume where they left off, and leases, locks and
    * sessions are kept. Clients are cheap, share one connection and need not be closed.
    */
-  client(): EngineClient {
+  client(...extra: []): EngineClient {
+    checkNoOptions("client", extra);
     return this.#recipes.bind(this.#newClient());
   }
 
@@ -152,7 +160,8 @@ export class SharedEngine extends EngineProxy implements Engine {
   };
 
   /** Yields the current members, then each change, across hosts. Ends when the engine closes. */
-  override watchMembership(): AsyncIterableIterator<MembershipSnapshot> {
+  override watchMembership(...extra: []): AsyncIterableIterator<MembershipSnapshot> {
+    checkNoOptions("watchMembership", extra);
     if (this.#election.isClosed) return super.watchMembership();
     // The host's status is polled, but its socket reports each change at once.
     return this.#newClient().watchMembership({ timeoutMs: Number.POSITIVE_INFINITY });
@@ -184,7 +193,8 @@ export class SharedEngine extends EngineProxy implements Engine {
   }
 
   /** Yields the current host, then each change. Ends when the engine closes. */
-  hostChanges(): AsyncIterableIterator<HostInfo | undefined> {
+  hostChanges(...extra: []): AsyncIterableIterator<HostInfo | undefined> {
+    checkNoOptions("hostChanges", extra);
     return new Changes(this.#election.host, { keepAlive: this.keepAlive });
   }
 
@@ -194,7 +204,8 @@ export class SharedEngine extends EngineProxy implements Engine {
    * while other machines that are stopping finish their jobs, within `closeTimeoutMs`. Safe to call
    * more than once. Never rejects.
    */
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     this.#closed ??= this.#close();
     return this.#closed;
   }

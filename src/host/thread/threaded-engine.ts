@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import { MessageChannel } from "node:worker_threads";
 import { EngineError } from "../../base/errors.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import { RecipeScope } from "../../client/api/recipe-scope.ts";
 import { withCaller } from "../../client/api/traced.ts";
 import { EngineFailure } from "../../member/server/engine-failure.ts";
@@ -124,7 +125,8 @@ export class ThreadedEngine extends EngineProxy implements Engine {
   }
 
   /** Returns a client. Clients are cheap and need not be closed. See `Engine.client`. */
-  client(): ThreadClient {
+  client(...extra: []): ThreadClient {
+    checkNoOptions("client", extra);
     return this.#recipes.bind(this.#newClient());
   }
 
@@ -145,7 +147,8 @@ export class ThreadedEngine extends EngineProxy implements Engine {
   }
 
   /** Closes the engine like `EmbeddedEngine.close`, and ends its thread. */
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     const stopping = this.#recipes.stop(nodeClock, this.#closeTimeoutMs);
     if (stopping !== undefined) await stopping;
     this.#thread.close();

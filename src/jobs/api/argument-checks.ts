@@ -64,7 +64,7 @@ function isDuration(min: number, maxDays: number): ArgumentCheck {
   });
 }
 
-/** Like `isOptions`, but anything other than an object is an error. */
+/** Like `isOptions`, but the object is required, and errors name it. */
 function isNested<Options extends object>(fields: FieldChecks<Options>): ArgumentCheck {
   const checkFields = isOptions(fields);
   return (value, call, name) => {
@@ -73,10 +73,13 @@ function isNested<Options extends object>(fields: FieldChecks<Options>): Argumen
   };
 }
 
-const isName = checkOf(`a string of 1 to ${nameBytesMax} bytes of valid Unicode`, (value) => {
-  if (typeof value !== "string" || value === "" || /\p{Surrogate}/u.test(value)) return false;
-  return Buffer.byteLength(value) <= nameBytesMax;
-});
+export const isName = checkOf(
+  `a string of 1 to ${nameBytesMax} bytes of valid Unicode`,
+  (value) => {
+    if (typeof value !== "string" || value === "" || /\p{Surrogate}/u.test(value)) return false;
+    return Buffer.byteLength(value) <= nameBytesMax;
+  },
+);
 const isRunAt = checkOf("a valid Date, or milliseconds since the epoch", (value) => {
   const ms = value instanceof Date ? value.getTime() : value;
   return typeof ms === "number" && ms >= 0 && ms <= TIME_MAX;
@@ -91,8 +94,9 @@ const isLimit = checkOf("a number, 0 or more, or Infinity", (value) => {
   return typeof value === "number" && value >= 0;
 });
 const isRetention = isNested<Retention>({ count: isLimit, forMs: isLimit });
+const isRateShape = isNested({ max: isAnything, perMs: isAnything });
 const isRate: ArgumentCheck = (value, call, name) => {
-  isObject(value, call, name);
+  isRateShape(value, call, name);
   const { max, perMs } = value as { max?: unknown; perMs?: unknown };
   isIntegerIn(1, 100_000)(max, call, "rate.max");
   isIntegerIn(1, 365 * dayMs)(perMs, call, "rate.perMs");
@@ -154,7 +158,7 @@ export const checkAddMany = declareCall("addMany", {
   options: isOptions<AddManyOptions>({ tx: isTransaction }),
 });
 export const isNewJob = isNested<NewJob<unknown>>({ ...jobChecks, data: isAnything });
-export const FAILURE_KEY = /^f-[\da-f]{12}$/;
+const FAILURE_KEY = /^f-[\da-f]{12}$/;
 export const isFailureKey = checkOf("the key of a group of failures", (value) => {
   return typeof value === "string" && FAILURE_KEY.test(value);
 });
@@ -321,8 +325,6 @@ export const checkSleepUntil = declareCall("sleepUntil", {
 const isWaitForOptions = isOptions<WaitForOptions>({ timeoutMs: isWaitTime });
 
 export function checkWaitOptions(call: string, options: unknown): void {
-  // Ignoring a number here would make the job wait forever.
-  isObject(options ?? {}, call, "options");
   isWaitForOptions(options, call, "options");
 }
 

@@ -54,8 +54,14 @@ export interface FailuresOptions extends CallOptions {
   readonly limit?: number;
 }
 
+/** Options for the calls that change many jobs, such as `removeAll`. */
+export interface BulkOptions {
+  /** Changes only the jobs that were added with this `group`. If the option is present, it must not be `undefined`. */
+  readonly group?: string;
+}
+
 /** Options for `retryAll`. */
-export interface RetryAllOptions {
+export interface RetryAllOptions extends BulkOptions {
   /** Changes only the jobs of one group of `failures`, by its `key`. That includes jobs beyond its scan. */
   readonly failure?: string;
 }

@@ -1,3 +1,8 @@
+import {
+  checkNoOptions,
+  hasOptions,
+  rejectOptions,
+} from "../../client/api/arguments/no-options.ts";
 import type { CallOptions } from "../../client/api/client-types.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import { traced } from "../../client/api/traced.ts";
@@ -81,6 +86,7 @@ import {
   isNewJob,
 } from "./argument-checks.ts";
 import type {
+  BulkOptions,
   FailureReport,
   FailuresOptions,
   RetryAllOptions,
@@ -391,7 +397,8 @@ export class Queue<Data = unknown, Result = unknown> {
    * const job = await mails.inspect("welcome-ann");
    * console.log(job?.reason?.message); // The queue has no worker.
    */
-  async inspect(id: string): Promise<JobDetails<Data, Result> | undefined> {
+  async inspect(id: string, ...extra: []): Promise<JobDetails<Data, Result> | undefined> {
+    checkNoOptions("inspect", extra);
     checkId("inspect", id);
     return (await inspectJob(this.#store, id)) as JobDetails<Data, Result> | undefined;
   }
@@ -404,7 +411,8 @@ export class Queue<Data = unknown, Result = unknown> {
    * const status = await mails.status();
    * if (status?.reason?.kind === "no-worker") console.warn(status.reason.message);
    */
-  status(): Promise<QueueStatus | undefined> {
+  status(...extra: []): Promise<QueueStatus | undefined> {
+    if (hasOptions(extra)) return rejectOptions("status", extra);
     return readStatus(this.#store);
   }
 
@@ -587,73 +595,64 @@ export class Queue<Data = unknown, Result = unknown> {
    * if there is no such job. A job that waits for a signal, a message, children or another job is
    * not moved.
    */
-  runNow(id: string): Promise<boolean> {
+  runNow(id: string, ...extra: []): Promise<boolean> {
+    if (hasOptions(extra)) return rejectOptions("runNow", extra);
     return this.#changeJob("runNow", id, runNow);
   }
 
   /**
-   * Like `retryAll()`, for the failed jobs of one group of `failures`.
-   *
-   * @throws EngineError `INVALID_REQUEST` if an option is invalid or misspelled
-   */
-  retryAll(options: RetryAllOptions | undefined): Promise<number>;
-  /**
    * Calls `retry` for all jobs that have failed so far, oldest first, and resolves to their number. It
-   * skips the jobs for which `retry` needs `fromStep`.
+   * skips the jobs for which `retry` needs `fromStep`. The options select the jobs of one `group`, or with one
+   * kind of `failure`.
    *
    * @throws EngineError `KEY_NOT_FOUND` if the queue does not exist; `OUTCOME_UNKNOWN` if an error
    *   interrupts it, in which case another call does the rest
    */
-  retryAll(): Promise<number>;
-  async retryAll(options?: unknown): Promise<number> {
+  async retryAll(options?: RetryAllOptions): Promise<number> {
     const selection = selectionOf("retryAll", options);
-    return await this.#inBulk("retryAll", (bulk) => retryAll(bulk, selection));
+    return await this.#inBulk("retryAll", (bulk) => retryAll(bulk, selection), selection);
   }
 
   /**
-   * Ends only backoffs, or those of one group of `failures`, and resolves to the number of jobs. Planned
-   * delays, `RetryLater` and sleeps keep their time, even a sleep beside a step that backs off.
+   * Calls `runNow` for all delayed jobs, and resolves to the number that it has moved. This also ends
+   * every sleep and planned delay. With `only` or `failure`, it ends only backoffs. Planned delays,
+   * `RetryLater` and sleeps then keep their time, even a sleep beside a step that backs off.
    *
    * @example
    * await mails.runAllNow({ only: "backoff" });
-   * @throws EngineError `INVALID_REQUEST` if an option is invalid or misspelled; otherwise as `retryAll` does
-   */
-  runAllNow(options: RunAllNowOptions | undefined): Promise<number>;
-  /**
-   * Calls `runNow` for all delayed jobs, and resolves to the number that it has moved. This also ends
-   * every sleep and planned delay.
-   *
    * @throws EngineError as `retryAll` does
    */
-  runAllNow(): Promise<number>;
-  async runAllNow(options?: unknown): Promise<number> {
+  async runAllNow(options?: RunAllNowOptions): Promise<number> {
     const selection = selectionOf("runAllNow", options);
-    return await this.#inBulk("runAllNow", (bulk) => runAllNow(bulk, selection));
+    return await this.#inBulk("runAllNow", (bulk) => runAllNow(bulk, selection), selection);
   }
 
   /**
-   * Calls `cancel` for all jobs in a state, and resolves to their number. Unlike `removeAll`, it lets them
-   * undo their steps.
+   * Calls `cancel` for all jobs in a state, or for those of one `group`, and resolves to their number.
+   * Unlike `removeAll`, it lets them undo their steps.
    *
    * @example
    * await mails.cancelAll("delayed");
    * @throws EngineError as `retryAll` does
    */
-  async cancelAll(state: "waiting" | "delayed" | "active"): Promise<number> {
+  async cancelAll(state: "waiting" | "delayed" | "active", options?: BulkOptions): Promise<number> {
     checkCancelAll({ state });
-    return await this.#inBulk("cancelAll", (bulk) => cancelAll(bulk, state));
+    const selection = selectionOf("cancelAll", options);
+    return await this.#inBulk("cancelAll", (bulk) => cancelAll(bulk, state), selection);
   }
 
   /**
-   * Calls `remove` for all jobs in a state, and resolves to their number.
+   * Calls `remove` for all jobs in a state, or for those of one `group`, and resolves to their number.
    *
    * @example
    * await mails.removeAll("failed");
+   * await mails.removeAll("waiting", { group: "tenant-7" });
    * @throws EngineError as `retryAll` does
    */
-  async removeAll(state: JobState): Promise<number> {
+  async removeAll(state: JobState, options?: BulkOptions): Promise<number> {
     checkRemoveAll({ state });
-    return await this.#inBulk("removeAll", (bulk) => removeAll(bulk, state));
+    const selection = selectionOf("removeAll", options);
+    return await this.#inBulk("removeAll", (bulk) => removeAll(bulk, state), selection);
   }
 
   /**
@@ -662,17 +661,20 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @throws EngineError as `retryAll` does. An interrupted call leaves the queue paused.
    */
-  delete(): Promise<number> {
+  delete(...extra: []): Promise<number> {
+    if (hasOptions(extra)) return rejectOptions("delete", extra);
     return this.#inBulk("delete", deleteQueue);
   }
 
   /** Stops all workers from claiming jobs. Running jobs finish, and `add` still works. */
-  pause(): Promise<void> {
+  pause(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("pause", extra);
     return this.#configure({ isPaused: true });
   }
 
   /** Undoes `pause`, and ends a pause that a handler has asked for with `RetryLater`. */
-  resume(): Promise<void> {
+  resume(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("resume", extra);
     return this.#configure({ isPaused: false });
   }
 
@@ -727,8 +729,12 @@ export class Queue<Data = unknown, Result = unknown> {
     return runningOn(client, () => inTurn(client, keys.schedule(id), {}, () => store[how](work)));
   }
 
-  #inBulk(call: string, work: (bulk: Bulk) => Promise<void>): Promise<number> {
-    return runningOn(this.#store.client, () => Bulk.run(this.#store, call, work));
+  #inBulk(
+    call: string,
+    work: (bulk: Bulk) => Promise<void>,
+    { group }: BulkOptions = {},
+  ): Promise<number> {
+    return runningOn(this.#store.client, () => Bulk.run(this.#store, call, work, group));
   }
 
   async #configure(settings: ConfigChange): Promise<void> {

@@ -3,10 +3,14 @@
 import { EngineError } from "../../base/errors.ts";
 import { checkOf, isOneOf, isOptions } from "../../client/api/arguments/checks.ts";
 import { declareCall, declareOptions } from "../../client/api/arguments/declare-call.ts";
-import { nearest } from "../../client/api/arguments/nearest.ts";
 import { CALL_CHECKS } from "../../client/api/client-types.ts";
-import { FAILURE_KEY, isFailureKey, isIntegerIn, isState, PAGE_CHECKS } from "./argument-checks.ts";
-import type { FailuresOptions, RunAllNowOptions } from "./failure-types.ts";
+import { isFailureKey, isIntegerIn, isName, isState, PAGE_CHECKS } from "./argument-checks.ts";
+import type {
+  BulkOptions,
+  FailuresOptions,
+  RetryAllOptions,
+  RunAllNowOptions,
+} from "./failure-types.ts";
 import type { ListOptions } from "./job-types.ts";
 import type { SearchOptions } from "./search-types.ts";
 
@@ -43,51 +47,30 @@ export function checkListFilter(state: string, options: ListOptions | undefined)
 }
 
 const bulkChecks = {
-  retryAll: { failure: isFailureKey },
-  runAllNow: { only: isOneOf("backoff"), failure: isFailureKey },
-};
-const usages = {
-  retryAll: "{ failure: group.key }",
-  runAllNow: '{ only: "backoff" } or { failure: group.key }',
+  retryAll: isOptions<RetryAllOptions>({ group: isName, failure: isFailureKey }),
+  runAllNow: isOptions<RunAllNowOptions>({
+    group: isName,
+    failure: isFailureKey,
+    only: isOneOf("backoff"),
+  }),
+  cancelAll: isOptions<BulkOptions>({ group: isName }),
+  removeAll: isOptions<BulkOptions>({ group: isName }),
 };
 
-/**
- * Returns the options of a bulk call. These calls also serve as callbacks, which get any argument, so
- * most are ignored. But ignoring one that was meant to select jobs would change all of them.
- */
-export function selectionOf(call: keyof typeof bulkChecks, given: unknown): RunAllNowOptions {
-  const checks = bulkChecks[call];
-  const refusal = (what: string) => invalid(`${call}: ${what}; pass ${usages[call]}`);
-  if (isSelector(given)) throw refusal("options must be an object");
-  if (typeof given !== "object" || given === null || ArrayBuffer.isView(given)) return {};
-  for (const [name, value] of Object.entries(given)) {
-    if (!Object.hasOwn(checks, name) && (isSelector(value) || isMisspelled(name, value)))
-      throw refusal(`unknown option ${JSON.stringify(name.slice(0, 100))}`);
-  }
-  const { only, failure } = given as RunAllNowOptions;
+/** Checks the options of a call that changes many jobs, and returns a copy. */
+export function selectionOf(
+  call: keyof typeof bulkChecks,
+  options: RunAllNowOptions | undefined,
+): RunAllNowOptions {
+  bulkChecks[call](options, call, "options");
+  const given = options ?? {};
+  const { group, only, failure } = given;
+  // `{ group: user.tenant }` must not change the jobs of all tenants if the user has none.
+  if ("group" in given) isName(group, call, "group");
   // `{ failure: groups[0]?.key }` must not end every sleep once the failures are gone.
   if (call === "runAllNow" && "failure" in given && !("only" in given))
     isFailureKey(failure, call, "failure");
-  // Other unknown options get the usual warning, unless the object is clearly a callback's argument.
-  const isFlat =
-    given.constructor === Object && Object.values(given).every((value) => Object(value) !== value);
-  isOptions<object>(checks)(isFlat ? given : { only, failure }, call, "options");
-  return { ...(only && { only }), ...(failure && { failure }) };
-}
-
-function isSelector(value: unknown): boolean {
-  const pattern = /^(?:back(?:ing)?[-_ ]?offs?|planned)$/i;
-  return [value]
-    .flat()
-    .some((one) => typeof one === "string" && (pattern.test(one) || FAILURE_KEY.test(one)));
-}
-
-/** Numbers and objects are left alone, because results such as those of `counts` and `status` have them. */
-function isMisspelled(name: string, value: unknown): boolean {
-  if (typeof value !== "string" && typeof value !== "boolean") return false;
-  if (/^(?:only|failure|back(?:ing)?_?off)/i.test(name)) return true;
-  // Any short word is near "only", so the first letter must be right.
-  return /^[of]/.test(name) && nearest(name, ["only", "failure"]) !== undefined;
+  return { ...(group && { group }), ...(only && { only }), ...(failure && { failure }) };
 }
 
 function invalid(message: string): EngineError {

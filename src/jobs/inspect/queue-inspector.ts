@@ -57,14 +57,10 @@ export interface QueueInspector {
   cancel(id: string): Promise<boolean>;
   /** Removes a job in any state. Resolves to false if there is no such job. */
   remove(id: string): Promise<boolean>;
-  /** Retries the failed jobs of one group of `failures`, and resolves to their number. */
-  retryAll(options: RetryAllOptions | undefined): Promise<number>;
-  /** Retries all failed jobs, and resolves to their number. */
-  retryAll(): Promise<number>;
-  /** Ends only backoffs, or those of one group of `failures`, and resolves to the number of jobs. */
-  runAllNow(options: RunAllNowOptions | undefined): Promise<number>;
-  /** Calls `runNow` for all delayed jobs, and resolves to their number. */
-  runAllNow(): Promise<number>;
+  /** Retries all failed jobs, or those of one group of `failures`, and resolves to their number. */
+  retryAll(options?: RetryAllOptions): Promise<number>;
+  /** Calls `runNow` for all delayed jobs, or ends only backoffs, and resolves to the number of jobs. */
+  runAllNow(options?: RunAllNowOptions): Promise<number>;
   /** Removes all jobs in a state, and resolves to their number. */
   removeAll(state: InspectedState): Promise<number>;
   /** Stops all workers from starting jobs. */

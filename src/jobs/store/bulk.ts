@@ -17,11 +17,14 @@ export class Bulk {
   /** How many jobs have been changed so far. */
   changed = 0;
   readonly #store: QueueStore;
+  /** If set, the jobs of other groups are left alone. */
+  readonly #group: string | undefined;
   #limit = batch.jobsMax;
   #hasHadEffect = false;
 
-  private constructor(store: QueueStore) {
+  private constructor(store: QueueStore, group: string | undefined) {
     this.#store = store;
+    this.#group = group;
   }
 
   /**
@@ -33,13 +36,14 @@ export class Bulk {
     store: QueueStore,
     call: string,
     work: (bulk: Bulk) => Promise<void>,
+    group?: string,
   ): Promise<number> {
     const { count } = await store.read({ prefix: store.keys.prefix }, { countOnly: true });
     if (count === 0) {
       const message = `${call}: there is no queue ${JSON.stringify(store.name)}; check its name`;
       throw new EngineError("KEY_NOT_FOUND", message);
     }
-    const bulk = new Bulk(store);
+    const bulk = new Bulk(store, group);
     try {
       await work(bulk);
       return bulk.changed;
@@ -110,6 +114,7 @@ export class Bulk {
       for (const id of ids) {
         const job = await change.load(id);
         if (job === undefined || (job.claim ? "active" : job.record.state) !== state) continue;
+        if (this.#group !== undefined && job.record.group !== this.#group) continue;
         if (await repair(change, job)) changed += 1;
       }
       return changed;

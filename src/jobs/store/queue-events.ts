@@ -1,5 +1,6 @@
 import { isEngineError } from "../../base/errors.ts";
 import { textOf } from "../../base/text.ts";
+import { checkNoOptions } from "../../client/api/arguments/no-options.ts";
 import type { Watch, WatchEvent } from "../../client/api/watch-types.ts";
 import type { JobEvent, JobEvents } from "../api/job-types.ts";
 import { parse, parseRecord } from "./job-record.ts";
@@ -29,7 +30,8 @@ export class QueueEvents implements JobEvents {
     return this;
   }
 
-  async ready(): Promise<void> {
+  async ready(...extra: []): Promise<void> {
+    checkNoOptions("ready", extra);
     await this.#watch.ready();
   }
 

@@ -6,6 +6,7 @@ import type {
   OpenStorageOptions,
   StorageEngine,
 } from "../../raft/ports/storage-engine.ts";
+import { checkOptionNames } from "../../raft/unknown-option.ts";
 import { claimDirectory } from "./directory/data-directory.ts";
 import { finishExchange } from "./directory/exchange.ts";
 import { pathDamage } from "./directory/file-kinds.ts";
@@ -32,7 +33,13 @@ import { refuseOrphans } from "./snapshots/find-snapshots.ts";
 import type { SnapshotContext } from "./snapshots/snapshot-context.ts";
 import { checksumName, snapshotName } from "./snapshots/snapshot-name.ts";
 import { isNoSpace } from "./storage-errors.ts";
-import { type FileStorageOptions, resolveOptions } from "./storage-options.ts";
+import { type FileStorageOptions, resolveOptions, STORAGE_DEFAULTS } from "./storage-options.ts";
+
+const optionNames = [
+  ...Object.keys(STORAGE_DEFAULTS),
+  ...["directory", "fileSystem", "clock", "crc32", "sha256", "randomBytes"],
+  ...["snapshotSyncBytes", "segmentBytesMin"],
+];
 
 /**
  * A data directory on a file system, containing `identity.json`, `lock/`, `log/`, `pages/` and `snapshots/`.
@@ -49,6 +56,7 @@ export class FileStorage implements StorageEngine {
 
   /** Throws `INVALID_REQUEST` if an option is out of range. */
   constructor(options: FileStorageOptions) {
+    checkOptionNames("FileStorage", options, optionNames);
     this.#directory = options.directory;
     const { log, snapshots, pages } = resolveOptions(options);
     this.#pageContext = pages;

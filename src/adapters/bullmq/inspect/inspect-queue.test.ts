@@ -294,7 +294,9 @@ describe("the actions", () => {
       expect(await male[call]("1")).toBe(false);
     for (const call of ["pause", "resume", "retryAll", "runAllNow", "removeAll"] as const) {
       const isMissing = refused("KEY_NOT_FOUND", /no BullMQ queue "male"/);
-      await expect(male[call]("failed")).rejects.toMatchObject(isMissing);
+      await expect(
+        call === "removeAll" ? male.removeAll("failed") : male[call](),
+      ).rejects.toMatchObject(isMissing);
     }
     expect((await client.range({ prefix: "_coordination/bullmq/male/" })).count).toBe(0);
   });

@@ -1,10 +1,12 @@
 import { EngineError } from "../../../base/errors.ts";
 import { checkOf, isOneOf } from "../../../client/api/arguments/checks.ts";
 import { declareCall } from "../../../client/api/arguments/declare-call.ts";
+import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import type { EngineClient } from "../../../client/api/engine-client.ts";
 import { waits, withClient } from "../../../coordination/promised/with-client.ts";
 import { isClient } from "../../../coordination/recipe-checks.ts";
 import { isListOptions } from "../../../jobs/api/argument-checks.ts";
+import type { RetryAllOptions, RunAllNowOptions } from "../../../jobs/api/failure-types.ts";
 import {
   checkFailures,
   checkListFilter,
@@ -54,7 +56,9 @@ const checkList = declareCall("list", { state: isState, options: isListOptions }
 export function inspectQueue(
   client: EngineClient | PromiseLike<EngineClient>,
   name: string,
+  ...extra: []
 ): Required<QueueInspector> {
+  checkNoOptions("inspectQueue", extra);
   checkQueue({ client, name });
   return withClient(client, (given) => newInspector(given, name), {
     status: waits(),
@@ -82,16 +86,12 @@ function newInspector(client: EngineClient, name: string): Required<QueueInspect
   const repairs = new Repairs(reader);
   return {
     name: listed,
-    status: () => readStatus(reader, listed),
+    status: plain("status", () => readStatus(reader, listed)),
     async list(state, options) {
       checkList({ state, options });
       checkListFilter(state, options);
       const { limit, after, explain, group, only, failure, ...bounds } = options ?? {};
-      if ((group ?? undefined) !== undefined)
-        throw new EngineError(
-          "INVALID_REQUEST",
-          "list: a BullMQ queue has no groups; leave out group",
-        );
+      refuseGroup("list", options ?? {});
       return await listJobs(new QueueReader(client, queue, bounds), state, options ?? {});
     },
     inspect: withId("inspect", (id) => inspectJob(reader, id)),
@@ -108,26 +108,50 @@ function newInspector(client: EngineClient, name: string): Required<QueueInspect
         loadPage(bounded, matches, { state, explain }),
       );
     },
-    history: () => readHistory(historySourceOf(client, queue)),
+    history: plain("history", () => readHistory(historySourceOf(client, queue))),
     retry: withId("retry", (id) => repairs.retry(id)),
     runNow: withId("runNow", (id) => repairs.runNow(id)),
     cancel: withId("cancel", (id) => repairs.remove("cancel", id)),
     remove: withId("remove", (id) => repairs.remove("remove", id)),
-    retryAll: async (options?: unknown) => await repairs.retryAll(selectionOf("retryAll", options)),
-    runAllNow: async (options?: unknown) =>
-      await repairs.runAllNow(selectionOf("runAllNow", options)),
-    async removeAll(state) {
+    retryAll: async (options?: RetryAllOptions) =>
+      await repairs.retryAll(ungrouped("retryAll", options)),
+    runAllNow: async (options?: RunAllNowOptions) =>
+      await repairs.runAllNow(ungrouped("runAllNow", options)),
+    async removeAll(state, ...extra) {
+      checkNoOptions("removeAll", extra);
       isState(state, "removeAll", "state");
       return await repairs.removeAll(state);
     },
-    pause: () => repairs.pause(true),
-    resume: () => repairs.pause(false),
+    pause: plain("pause", () => repairs.pause(true)),
+    resume: plain("resume", () => repairs.pause(false)),
   };
 }
 
 function withId<T>(call: string, run: (id: string) => Promise<T>): (id: string) => Promise<T> {
-  return async (id) => {
+  return async (id, ...extra) => {
+    checkNoOptions(call, extra);
     isName(id, call, "id");
     return await run(id);
   };
+}
+
+function plain<T>(call: string, run: () => Promise<T>): () => Promise<T> {
+  return async (...extra) => {
+    checkNoOptions(call, extra);
+    return await run();
+  };
+}
+
+function ungrouped(call: "retryAll" | "runAllNow", options: RunAllNowOptions | undefined) {
+  const selection = selectionOf(call, options);
+  refuseGroup(call, selection);
+  return selection;
+}
+
+function refuseGroup(call: string, { group }: { readonly group?: string | undefined }): void {
+  if (group === undefined || group === null) return;
+  throw new EngineError(
+    "INVALID_REQUEST",
+    `${call}: a BullMQ queue has no groups; leave out group`,
+  );
 }

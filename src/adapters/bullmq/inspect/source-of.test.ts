@@ -33,7 +33,8 @@ describe("the inspector of a BullMQ queue", () => {
     expect([await mails.retryAll(declined), await mails.runAllNow(declined)]).toEqual([2, 2]);
     await expect(mails.runAllNow({ onyl: "backoff" } as never)).rejects.toThrow("unknown option");
     expect(await mails.runAllNow({ only: "backoff" })).toBe(3);
-    expect(await mails.runAllNow("SIGHUP" as never)).toBe(4);
+    await expect(mails.retryAll({ group: "a" })).rejects.toThrow("has no groups");
+    expect(await mails.runAllNow()).toBe(4);
   });
 
   it("counts a job as planned that has failed once and then delayed itself", async () => {

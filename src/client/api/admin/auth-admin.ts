@@ -4,6 +4,7 @@ import type { AuthChangeKind, AuthRight } from "../../../wire/codec/kv-command.t
 import type { auth, kvCommand, MessageInitShape } from "../../../wire/proto/index.ts";
 import { isOneOf, isOptions, isSecret, isText } from "../arguments/checks.ts";
 import { declareCall } from "../arguments/declare-call.ts";
+import { hasOptions, rejectOptions } from "../arguments/no-options.ts";
 import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
 import { isKeys, type KeySelection, spanOf } from "../key-selection.ts";
 import { keysOfTarget, type PermissionTarget } from "./permission-target.ts";
@@ -266,7 +267,8 @@ export class PortAuthAdmin implements AuthAdmin {
     await this.#change("deleteToken", { user, token }, options);
   }
 
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     return this.#port.close();
   }
 

@@ -1,9 +1,11 @@
-import { getMaxListeners, once, setMaxListeners } from "node:events";
+import { getMaxListeners, setMaxListeners } from "node:events";
+import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
+import { nearest } from "../../../raft/nearest.ts";
 import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
 import { isArray, isBoolean, isFunction, isNumber, isOneOf, isSecret } from "./checks.ts";
 import { declareCall, declareOptions } from "./declare-call.ts";
-import { nearest } from "./nearest.ts";
+import { checkNoOptions } from "./no-options.ts";
 
 interface Options extends CallOptions {
   readonly ttlMs?: number;
@@ -11,14 +13,6 @@ interface Options extends CallOptions {
 }
 
 const fields = { ...CALL_CHECKS, ttlMs: isNumber, keepAlive: isBoolean };
-
-/** Runs `act` and returns the next process warning. */
-async function warningOf(act: () => void): Promise<Error> {
-  const warned = once(process, "warning");
-  act();
-  const [warning] = (await warned) as [Error];
-  return warning;
-}
 
 describe("an abort signal", () => {
   const check = declareOptions<Options>("buy", fields);
@@ -73,28 +67,31 @@ describe("declareOptions", () => {
     expect(check).toBeTypeOf("function");
   });
 
-  it("warns once about an unknown option and suggests the closest name", async () => {
-    const check = declareOptions<Options>("sell", fields);
-    const given = { ttl: 10, ttlMs: 5 } as Options;
-    expect(await warningOf(() => check(given))).toMatchObject({
-      name: "EngineWarning",
-      code: "UNKNOWN_OPTION",
-      message: 'sell: ignoring unknown option "ttl"; did you mean ttlMs?',
-    });
-    const next = await warningOf(() => {
-      check(given);
-      check({ colour: "red" } as Options);
-      check({ valueOf: "red" } as Options);
-    });
-    expect(next.message).toBe(
-      'sell: ignoring unknown option "colour"; valid options are signal, timeoutMs, ttlMs, keepAlive',
+  it.each<{ given: unknown; said: string }>([
+    { given: { ttl: 10, ttlMs: 5 }, said: 'sell: unknown option "ttl"; did you mean ttlMs?' },
+    {
+      given: { valueOf: "red" },
+      said: 'sell: unknown option "valueOf"; valid options are signal, timeoutMs, ttlMs, keepAlive',
+    },
+    { given: 60, said: "sell: options must be an object, got 60" },
+  ])("refuses $given", ({ given, said }) => {
+    expect(() => declareOptions<Options>("sell", fields)(given as Options)).toThrow(
+      expect.objectContaining({ code: "INVALID_REQUEST", message: said, outcome: "rejected" }),
     );
   });
+});
 
-  it("warns instead of throwing when Array.map passes an index as the options argument", async () => {
-    const check = declareOptions<Options>("lend", fields);
-    const { message } = await warningOf(() => check(3 as unknown as Options));
-    expect(message).toBe("lend: options must be an object; 3 is ignored");
+describe("checkNoOptions", () => {
+  it("refuses options, even from another realm", () => {
+    for (const given of [{ force: true }, runInNewContext("({ force: true })")]) {
+      const said = 'close: unknown option "force"; it takes no options';
+      expect(() => checkNoOptions("close", [given])).toThrow(said);
+    }
+  });
+
+  it("accepts what a callback gets, and options that say nothing", () => {
+    for (const given of [3, "SIGTERM", [1], new Error("lost"), {}, { force: undefined }, null])
+      expect(() => checkNoOptions("close", [given])).not.toThrow();
   });
 });
 

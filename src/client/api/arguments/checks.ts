@@ -1,11 +1,7 @@
 import { defaultMaxListeners, getMaxListeners, setMaxListeners } from "node:events";
 import { EngineError } from "../../../base/errors.ts";
-import { nearest } from "./nearest.ts";
+import { unknownOption } from "../../../raft/unknown-option.ts";
 import { shownArgument } from "./shown-argument.ts";
-
-/** Caps how many warnings are remembered, so generated option names cannot exhaust memory. */
-const warnedMax = 100;
-const warned = new Set<string>();
 
 /** Throws `INVALID_REQUEST` if `value` is not valid for the argument `name` of `call`. @internal */
 export type ArgumentCheck = (value: unknown, call: string, name: string) => void;
@@ -84,9 +80,8 @@ export function optional(check: ArgumentCheck): ArgumentCheck {
 }
 
 /**
- * Accepts an optional options object whose fields are all optional. Unknown fields and non-objects
- * only cause a warning: callers may pass objects with extra properties, and `keys.map(client.get,
- * client)` passes the array index as the options.
+ * Accepts an optional options object whose fields are all optional. An unknown field is an error, unless its
+ * value is `undefined` or `null`.
  * @internal
  */
 export function isOptions<Options extends object>(fields: FieldChecks<Options>): ArgumentCheck {
@@ -96,12 +91,10 @@ export function isOptions<Options extends object>(fields: FieldChecks<Options>):
     ...Object.fromEntries(inherited),
     ...fields,
   };
-  return (given, call) => {
+  return (given, call, name) => {
     if (given === undefined || given === null) return;
-    if (typeof given !== "object" || Array.isArray(given)) {
-      warnOfNoOptions(call, shownArgument(given));
-      return;
-    }
+    if (typeof given !== "object" || Array.isArray(given))
+      refuseArgument(call, name, "an object", shownArgument(given));
     for (const field in given) {
       const value: unknown = given[field as keyof typeof given];
       if (value === undefined || value === null) continue;
@@ -109,44 +102,7 @@ export function isOptions<Options extends object>(fields: FieldChecks<Options>):
       if (check !== undefined) check(value, call, field);
       // Ignore inherited properties, such as an AbortController's `abort`: the caller did not set
       // them.
-      else if (Object.hasOwn(given, field)) {
-        warnOfUnknownOption(call, field, Object.keys(fields));
-      }
+      else if (Object.hasOwn(given, field)) throw unknownOption(call, field, Object.keys(fields));
     }
   };
-}
-
-/** Warns once per process about an unknown option, and suggests the closest match. */
-function warnOfUnknownOption(call: string, name: string, names: readonly string[]): void {
-  if (!shouldWarn(`${call} ${name}`)) return;
-  const meant = suggestOption(name, names);
-  const hint =
-    meant === undefined ? `valid options are ${names.join(", ")}` : `did you mean ${meant}?`;
-  const message = `${call}: ignoring unknown option ${JSON.stringify(name.slice(0, 100))}; ${hint}`;
-  warn(message);
-}
-
-/** Warns once per process that the options passed to `call` are not an object. */
-function warnOfNoOptions(call: string, got: string): void {
-  if (shouldWarn(call)) warn(`${call}: options must be an object; ${got} is ignored`);
-}
-
-function shouldWarn(id: string): boolean {
-  if (warned.size >= warnedMax || warned.has(id)) return false;
-  warned.add(id);
-  return true;
-}
-
-function warn(message: string): void {
-  process.emitWarning(message, { type: "EngineWarning", code: "UNKNOWN_OPTION" });
-}
-
-/** Suggests `ttlMs` for `ttl` or `ttlSeconds`, since most mistakes are in the unit suffix. */
-function suggestOption(name: string, known: readonly string[]): string | undefined {
-  const stem = stemOf(name);
-  return known.find((one) => stemOf(one) === stem) ?? nearest(name, known);
-}
-
-function stemOf(name: string): string {
-  return name.toLowerCase().replace(/(_?(ms|millis|milliseconds|secs?|seconds|max|bytes))+$/, "");
 }

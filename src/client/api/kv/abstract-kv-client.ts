@@ -4,6 +4,7 @@ import type { Clock } from "../../../base/ports/clock.ts";
 import type { KvCommand, KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
 import type { LeasePutCommand } from "../../../wire/codec/put-command.ts";
 import { declareOptions } from "../arguments/declare-call.ts";
+import { checkNoOptions } from "../arguments/no-options.ts";
 import {
   type Bytes,
   CALL_CHECKS,
@@ -253,7 +254,8 @@ export abstract class AbstractKvClient implements EngineClient, KvPort, WritePor
     }
   }
 
-  txn(): Txn {
+  txn(...extra: []): Txn {
+    checkNoOptions("txn", extra);
     return new Txn(this);
   }
 

@@ -3,6 +3,7 @@ import type { NodeId } from "../../../base/ids.ts";
 import type { Clock } from "../../../base/ports/clock.ts";
 import type { KvQuery, KvQueryResult } from "../../../wire/codec/kv-command.ts";
 import { briefCopy } from "../argument-bytes.ts";
+import { hasOptions, rejectOptions } from "../arguments/no-options.ts";
 import type {
   Bytes,
   CallOptions,
@@ -139,7 +140,8 @@ export abstract class BackendClient extends EncodingClient {
   }
 
   /** See `EngineClient.close`. */
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     this.endLeases();
     this.#isClosed = true;
     this.#closing?.abort();

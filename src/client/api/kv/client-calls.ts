@@ -31,6 +31,8 @@ export const CLIENT_CALLS = {
   getMulti: declareOptions<ReadOptions>("getMulti", READ_CHECKS),
   scanPrefix: declareOptions<ReadOptions>("scanPrefix", READ_CHECKS),
   watch: declareOptions<WatchOptions>("watch", WATCH_CHECKS),
+  refresh: declareOptions<CallOptions>("refresh", CALL_CHECKS),
+  settle: declareOptions<CallOptions>("settle", CALL_CHECKS),
   listMembers: declareOptions<CallOptions>("listMembers", CALL_CHECKS),
   getLeaderId: declareOptions<CallOptions>("getLeaderId", CALL_CHECKS),
   watchMembership: declareOptions<WatchMembershipOptions>("watchMembership", CALL_CHECKS),

@@ -2,6 +2,7 @@ import { EngineError, isEngineError } from "../../../base/errors.ts";
 import type { Clock, Timer } from "../../../base/ports/clock.ts";
 import { checkOf, isBoolean, isNumber } from "../arguments/checks.ts";
 import { declareOptions } from "../arguments/declare-call.ts";
+import { checkNoOptions } from "../arguments/no-options.ts";
 import { CALL_CHECKS, type CallOptions, READ_CHECKS, type ReadOptions } from "../client-types.ts";
 import { restacked, traced } from "../traced.ts";
 import type { KvPort } from "./kv-port.ts";
@@ -149,7 +150,8 @@ export class Lease implements AsyncDisposable {
   }
 
   /** Throws `LEASE_NOT_FOUND` if the lease may have expired, even before `lost` fires. */
-  assertHeld(): void {
+  assertHeld(...extra: []): void {
+    checkNoOptions("assertHeld", extra);
     if (this.isHeld) return;
     this.#expire();
     throw restacked(this.#lost.signal.reason);

@@ -76,6 +76,17 @@ const checkPutStep = declareOptions<StepOf<"put">>("a put in a transaction", {
   expiresAt: isTime,
   keepLease: isBoolean,
 });
+const checkDeleteStep = declareOptions<StepOf<"delete">>("a delete in a transaction", {
+  kind: isAnything,
+  keys: isAnything,
+});
+const checkNestedStep = declareOptions<StepOf<"txn">>("a nested transaction", {
+  kind: isAnything,
+  if: isAnything,
+  // biome-ignore lint/suspicious/noThenProperty: plain data, named after the transaction branch
+  then: isAnything,
+  else: isAnything,
+});
 const checkRangeStep = declareOptions<StepOf<"range">>("a range in a transaction", {
   ...SHAPE_CHECKS,
   kind: isAnything,
@@ -222,7 +233,10 @@ function testedProperty(condition: TxnCondition, at: number): string {
     return name !== "key" && condition[name as keyof TxnCondition] !== undefined;
   });
   if (names.length === 1) return names[0]!;
-  throw invalidCondition(at, "must test exactly one property of its key");
+  throw invalidCondition(
+    at,
+    `must test exactly one property of its key, got ${names.join(", ") || "none"}`,
+  );
 }
 
 const results: readonly CompareResult[] = ["equal", "notEqual", "greater", "less"];
@@ -230,7 +244,9 @@ const results: readonly CompareResult[] = ["equal", "notEqual", "greater", "less
 function comparisonOf(test: unknown, at: number): { result: CompareResult; operand: unknown } {
   const isPlain = typeof test !== "object" || test === null || test instanceof Uint8Array;
   if (isPlain) return { result: "equal", operand: test };
-  const [name] = Object.keys(test);
+  const [name, other] = Object.keys(test);
+  if (other !== undefined && test[other as keyof typeof test] !== undefined)
+    throw invalidCondition(at, `must make one comparison, got ${name} and ${other}`);
   const result = results.find((one) => one === name);
   if (result !== undefined) return { result, operand: test[result as keyof typeof test] };
   throw invalidCondition(at, `must compare with one of ${results.join(", ")}, got ${name}`);
@@ -246,6 +262,7 @@ function operationOf(
     case "put":
       return putOf(step, dateShiftMs, bytesOf);
     case "delete": {
+      checkDeleteStep(step);
       const { key, rangeEnd } = briefSpanOf(step.keys);
       return { kind: "deleteRange", key, rangeEnd };
     }
@@ -253,6 +270,7 @@ function operationOf(
       checkRangeStep(step);
       return shapedRange(step.keys, step);
     case "txn":
+      checkNestedStep(step);
       return commandOf(step, dateShiftMs, bytesOf);
     default:
       // Awaiting a builder also ends up here, because `await` calls `then` with callbacks.

@@ -4,11 +4,13 @@ import { EngineError, isEngineError } from "../../../base/errors.ts";
 import type { Clock } from "../../../base/ports/clock.ts";
 import { sleep } from "../../../base/timing/sleep.ts";
 import { encodeKvWrite, withSession } from "../../../wire/codec/write-marks.ts";
+import { hasOptions, rejectOptions } from "../arguments/no-options.ts";
 import type { CallOptions } from "../client-types.ts";
 import type { EngineClient } from "../engine-client.ts";
 import type { AbstractKvClient } from "../kv/abstract-kv-client.ts";
 import { backendOver } from "../kv/backend.ts";
 import { BackendClient } from "../kv/backend-client.ts";
+import { CLIENT_CALLS } from "../kv/client-calls.ts";
 import type { KvWriteOutcome } from "../kv/kv-port.ts";
 import { RELEASE_TIMEOUT_MS } from "../kv/release.ts";
 import { endsWhileAnswered } from "./ends-while-answered.ts";
@@ -108,6 +110,7 @@ export class ClientSession extends BackendClient implements EngineClient {
    * });
    */
   async settle(options?: CallOptions): Promise<void> {
+    CLIENT_CALLS.settle(options);
     await this.execute({ kind: "txn", compares: [], success: [], failure: [] }, options);
   }
 
@@ -187,7 +190,8 @@ export class ClientSession extends BackendClient implements EngineClient {
    * If the cluster cannot accept writes, this stops waiting after a few seconds. In-flight writes
    * then reject with `OUTCOME_UNKNOWN`, and the session expires on its own.
    */
-  override close(): Promise<void> {
+  override close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     this.#closed ??= this.#close();
     return this.#closed;
   }

@@ -32,6 +32,7 @@ import type {
   SpaceOptions,
   SpaceReport,
 } from "../../api/admin/space-types.ts";
+import { checkNoOptions } from "../../api/arguments/no-options.ts";
 import type { Bytes, CallOptions } from "../../api/client-types.ts";
 import {
   type ConnectOptions,
@@ -298,7 +299,8 @@ class RemoteAdmin implements PeerAdmin {
     }
   }
 
-  async close(): Promise<void> {
+  async close(...extra: []): Promise<void> {
+    checkNoOptions("close", extra);
     this.#caller.close();
   }
 

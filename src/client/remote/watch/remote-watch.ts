@@ -1,5 +1,6 @@
 import { EngineError } from "../../../base/errors.ts";
 import type { KeySpan } from "../../../wire/codec/kv-command.ts";
+import { hasOptions, rejectOptions } from "../../api/arguments/no-options.ts";
 import { SingleReader, type StreamOwner } from "../../api/single-reader.ts";
 import { traced } from "../../api/traced.ts";
 import {
@@ -111,7 +112,8 @@ export class RemoteWatch extends SingleReader<WatchBatch> implements Watch {
     return { sinceMs, untilMs: isShort ? Math.min(untilMs, readyUntilMs) : untilMs };
   }
 
-  ready(): Promise<number> {
+  ready(...extra: []): Promise<number> {
+    if (hasOptions(extra)) return rejectOptions("ready", extra);
     this.#isAwaited = true;
     return traced(this.#ready.promise, this.#options);
   }

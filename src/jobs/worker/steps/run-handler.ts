@@ -1,4 +1,5 @@
 import type { Timer } from "../../../base/ports/clock.ts";
+import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import { Task } from "../../../coordination/internal/task.ts";
 import {
   checkChild,
@@ -197,7 +198,8 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
     attempt,
     attemptsMax,
     token: port.token,
-    onComplete(write) {
+    onComplete(write, ...extra) {
+      checkNoOptions("onComplete", extra);
       checkOnComplete({ write });
       run.addWrite(write);
     },
@@ -205,13 +207,15 @@ function jobOf<Data>(run: Invocation<Data>): Job<Data> {
     emit: (value) => run.emit(value),
     step: (name: string, work: unknown, options?: unknown) =>
       run.begin("step", name, reachStep, { work, options } as StepArguments),
-    sleep: (name, delayMs) =>
+    sleep: (name, delayMs, ...extra) =>
       run.begin("sleep", name, reachWait, (now: number) => {
+        checkNoOptions("sleep", extra);
         checkSleep({ delayMs });
         return now + delayMs;
       }),
-    sleepUntil: (name, date) =>
+    sleepUntil: (name, date, ...extra) =>
       run.begin("sleep", name, reachWait, () => {
+        checkNoOptions("sleepUntil", extra);
         checkSleepUntil({ date });
         return new Date(date).getTime();
       }),

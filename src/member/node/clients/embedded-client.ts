@@ -1,3 +1,4 @@
+import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import type { Bytes } from "../../../client/api/client-types.ts";
 import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
 import type { KvNode } from "../kv-node/kv-node.ts";
@@ -27,7 +28,8 @@ export class EmbeddedClient extends PrimaryClient {
   }
 
   /** See `ForwardingClient.getLocal`. */
-  getLocal(key: Bytes): Uint8Array | undefined {
+  getLocal(key: Bytes, ...extra: []): Uint8Array | undefined {
+    checkNoOptions("getLocal", extra);
     this.checkOpen();
     return this.#backend.getLocal(key);
   }

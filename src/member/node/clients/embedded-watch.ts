@@ -1,5 +1,6 @@
 import { isEngineError } from "../../../base/errors.ts";
 import { countWork } from "../../../base/work.ts";
+import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import { SingleReader, type StreamOwner } from "../../../client/api/single-reader.ts";
 import { tracedFailure } from "../../../client/api/traced.ts";
 import {
@@ -86,7 +87,8 @@ export class EmbeddedWatch extends SingleReader<WatchBatch> implements Watch {
     return this.#revision;
   }
 
-  async ready(): Promise<number> {
+  async ready(...extra: []): Promise<number> {
+    checkNoOptions("ready", extra);
     this.#hasBegun = true;
     if (this.#refusal === undefined) return this.#begin;
     return await tracedFailure(this.#refusal, this.#options.signal);

@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/ports/clock.ts";
+import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import type { Bytes } from "../../../client/api/client-types.ts";
 import type { EncodingClient } from "../../../client/api/kv/encoding-client.ts";
 import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
@@ -38,7 +39,8 @@ export class ForwardingClient extends PrimaryClient {
    * Returns this node's current value for `key`, like a synchronous `eventual` read. Throws
    * `EngineError` `CLOSED` if the engine is not running.
    */
-  getLocal(key: Bytes): Uint8Array | undefined {
+  getLocal(key: Bytes, ...extra: []): Uint8Array | undefined {
+    checkNoOptions("getLocal", extra);
     this.checkOpen();
     return this.#backend.getLocal(key);
   }

@@ -32,6 +32,7 @@ import type {
   SpaceOptions,
   SpaceReport,
 } from "../../../client/api/admin/space-types.ts";
+import { hasOptions, rejectOptions } from "../../../client/api/arguments/no-options.ts";
 import type { Bytes, CallOptions } from "../../../client/api/client-types.ts";
 import {
   additionOf,
@@ -234,7 +235,8 @@ export class EmbeddedAdmin implements ClusterAdmin {
   }
 
   /** Other processes call this object too, so the next forwarded call connects again. */
-  close(): Promise<void> {
+  close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     return this.#link.close();
   }
 

@@ -3,6 +3,7 @@ import type { AuthAdmin } from "../../../client/api/admin/auth-admin.ts";
 import type { ClusterAdmin, SnapshotOptions } from "../../../client/api/admin/cluster-admin.ts";
 import { explainOlderNode } from "../../../client/api/admin/space-requests.ts";
 import { isSignal } from "../../../client/api/arguments/checks.ts";
+import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import { traced } from "../../../client/api/traced.ts";
 import {
   ADMIN_METHODS,
@@ -45,7 +46,7 @@ function methodsOf(port: ControlPort, owner: string, methods: object): object {
     return [name, call];
   });
   // The engine owns whatever these calls use, so there is nothing to close.
-  const close = (): Promise<void> => Promise.resolve();
+  const close = async (...extra: []): Promise<void> => checkNoOptions("close", extra);
   return { ...Object.fromEntries(calls), close, [Symbol.asyncDispose]: close };
 }
 

@@ -1,4 +1,5 @@
 import type { EngineError } from "../../../base/errors.ts";
+import { hasOptions, rejectOptions } from "../../../client/api/arguments/no-options.ts";
 import type { CallOptions } from "../../../client/api/client-types.ts";
 import { writeOutcome } from "../../../client/api/kv/encoding-client.ts";
 import type { KvOutcome, KvWriteOutcome, WriteOptions } from "../../../client/api/kv/kv-port.ts";
@@ -96,7 +97,8 @@ export class SharedClient extends PrimaryClient {
     return session;
   }
 
-  override close(): Promise<void> {
+  override close(...extra: []): Promise<void> {
+    if (hasOptions(extra)) return rejectOptions("close", extra);
     this.#closed ??= super.close().then(this.#release);
     return this.#closed;
   }

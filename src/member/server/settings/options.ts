@@ -1,7 +1,7 @@
 import { EngineError } from "../../../base/errors.ts";
 import { type NodeId, nodeId } from "../../../base/ids.ts";
 import { problemOf, type SettingRules, shownSetting } from "../../../base/settings/setting-rule.ts";
-import { nearest } from "../../../client/api/arguments/nearest.ts";
+import { nearest } from "../../../raft/nearest.ts";
 import {
   type RaftOptions,
   resolveRaftOptions,
@@ -145,7 +145,8 @@ export const ENGINE_DEFAULTS: EngineSettings = Object.freeze({
   foundWithout: undefined,
 });
 
-const settingNames = [...Object.keys(ENGINE_DEFAULTS), "backupCredentials"];
+/** @internal */
+export const settingNames = [...Object.keys(ENGINE_DEFAULTS), "backupCredentials"];
 
 export interface JoinSettings {
   readonly endpoints: readonly string[];

@@ -1,4 +1,5 @@
 import { isEngineError } from "../../../base/errors.ts";
+import { hasOptions, rejectOptions } from "../../../client/api/arguments/no-options.ts";
 import { type KeySelection, spanOf } from "../../../client/api/key-selection.ts";
 import { SingleReader, type StreamOwner } from "../../../client/api/single-reader.ts";
 import { traced } from "../../../client/api/traced.ts";
@@ -48,7 +49,8 @@ export class ThreadWatch extends SingleReader<WatchBatch> implements Watch {
     return this.#revision;
   }
 
-  ready(): Promise<number> {
+  ready(...extra: []): Promise<number> {
+    if (hasOptions(extra)) return rejectOptions("ready", extra);
     this.#hasBegun = true;
     const begun = this.#refusal === undefined ? this.#begun : Promise.reject(this.#refusal);
     return traced(begun, { signal: this.#signal });

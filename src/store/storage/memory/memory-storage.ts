@@ -7,6 +7,7 @@ import type {
   OpenStorageOptions,
   StorageEngine,
 } from "../../../raft/ports/storage-engine.ts";
+import { checkOptionNames } from "../../../raft/unknown-option.ts";
 import { nodeClock } from "../node/node-clock.ts";
 import {
   type MemoryLogContent,
@@ -45,6 +46,7 @@ export class MemoryStorage implements StorageEngine {
 
   /** The default `clock` is the real one. */
   constructor(clock: Clock = nodeClock, options: MemoryStorageOptions = {}) {
+    checkOptionNames("MemoryStorage", options, ["sha256", "snapshotsKept"]);
     this.#clock = clock;
     this.#options = { snapshotsKept: 2, ...options };
   }
@@ -76,7 +78,8 @@ export class MemoryStorage implements StorageEngine {
   }
 
   /** Simulates a crash: unpersisted writes are lost, and no listener is notified. */
-  crash(): void {
+  crash(...extra: []): void {
+    checkOptionNames("crash", Object(extra.at(0)), []);
     invariant(this.#log !== undefined, "cannot crash a storage that is not open");
     this.#log.crash();
     this.#snapshots?.crash();

@@ -87,9 +87,10 @@ function storageOptions(directory: string, options: NodeFileStorageOptions): Fil
  * console.log(storage.identity.clusterId);
  * await storage.close();
  */
-export function openFileStorage(
+export async function openFileStorage(
   directory: string,
   options: NodeFileStorageOptions & OpenStorageOptions,
 ): Promise<OpenedStorage> {
-  return nodeFileStorage(directory, options).open(options);
+  const { createIdentity, onProgress, onNotice, usesPages, ...tuning } = options;
+  return await nodeFileStorage(directory, tuning).open(options);
 }

@@ -1,4 +1,9 @@
 import { EngineError } from "../../../../base/errors.ts";
+import {
+  checkNoOptions,
+  hasOptions,
+  rejectOptions,
+} from "../../../../client/api/arguments/no-options.ts";
 import type { Bytes } from "../../../../client/api/client-types.ts";
 import type { KeySelection } from "../../../../client/api/key-selection.ts";
 import { isLease, leaseIdOf } from "../../../../client/api/kv/lease.ts";
@@ -41,11 +46,13 @@ export class RemoteTransaction implements Transaction {
     return await tx.#takeChanges();
   }
 
-  get(key: Bytes): Promise<Uint8Array | undefined> {
+  get(key: Bytes, ...extra: []): Promise<Uint8Array | undefined> {
+    if (hasOptions(extra)) return rejectOptions("get", extra);
     return this.#ask("get", [key]);
   }
 
-  getString(key: Bytes): Promise<string | undefined> {
+  getString(key: Bytes, ...extra: []): Promise<string | undefined> {
+    if (hasOptions(extra)) return rejectOptions("getString", extra);
     return this.#ask("getString", [key]);
   }
 
@@ -53,7 +60,8 @@ export class RemoteTransaction implements Transaction {
     return this.#ask("range", [selection, options]);
   }
 
-  scanPrefix(prefix: Bytes): Promise<TransactionRange> {
+  scanPrefix(prefix: Bytes, ...extra: []): Promise<TransactionRange> {
+    if (hasOptions(extra)) return rejectOptions("scanPrefix", extra);
     return this.#ask("scanPrefix", [prefix]);
   }
 
@@ -77,11 +85,13 @@ export class RemoteTransaction implements Transaction {
     return done;
   }
 
-  delete(key: Bytes): void {
+  delete(key: Bytes, ...extra: []): void {
+    checkNoOptions("delete", extra);
     this.#changes.push({ method: "delete", args: this.#copy("delete", [toBytes(key, "key")]) });
   }
 
-  deleteRange(selection: KeySelection): void {
+  deleteRange(selection: KeySelection, ...extra: []): void {
+    checkNoOptions("deleteRange", extra);
     this.#changes.push({ method: "deleteRange", args: this.#copy("deleteRange", [selection]) });
   }
 
