@@ -36,6 +36,8 @@ it.each([true, false])(
   "rejects every addition of a failed batch, with writesExactlyOnce %s",
   async (isOnce) => {
     a.writesExactlyOnce = isOnce;
+    // Only a client that keeps its writes in order lets a burst share one.
+    Object.assign(a, { writeOrder: { beforeNextWrite: () => undefined } });
     const apply = bed.apply.bind(bed);
     vi.spyOn(bed, "apply").mockImplementation((bytes) => {
       if (decodeWriteCommand(bytes).kind !== "add") return apply(bytes);
