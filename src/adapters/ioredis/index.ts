@@ -5,3 +5,4 @@
 
 export type { RedisClass, RedisClassOptions } from "./redis-class.ts";
 export { redisClass } from "./redis-class.ts";
+export { RedisImport } from "./store/redis-import.ts";

@@ -96,7 +96,7 @@ const recordsPerMember = { string: 0, list: 1, set: 1, hash: 1, zset: 2 } as con
 /** The prefix is the user's choice, so a key is known by what follows the number of its database. */
 const shape = /(\d)\/(?:k\/[\da-f]{11}:|m\/([\w-]{22})\/|g\/([\da-f]{12})[\w-]{22}$)/;
 
-/** Keeps or replaces whole Redis keys, from the lines of an export. */
+/** Keeps or replaces whole Redis keys, from the lines of an export. @internal */
 export class RedisImport {
   written = 0;
   kept = 0;
