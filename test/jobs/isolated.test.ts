@@ -103,11 +103,10 @@ const saga = `
     // The job pauses here, and its handler continues.
     const ask = () => job.step("ask", () => 1);
     await Promise.race([job.waitFor("never"), new Promise((done) => setTimeout(done, 50)).then(ask)]);
-    await job.step("long", ({ signal }) => {
+    const { name } = await job.step("long", ({ signal }) => {
       job.progress("long");
       return new Promise((done) => signal.addEventListener("abort", () => done()));
-    });
-    const { name } = await job.sleep("nap", 1e9).catch((error) => error);
+    }).catch((error) => error);
     await job.step("undo", () => Promise.reject(new Error([message, text, name].join())));
   },`;
 
