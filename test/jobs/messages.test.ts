@@ -158,26 +158,27 @@ describe("a graceful cancellation", () => {
     expect([undone, await keys(), warnings]).toEqual([[expect.any(JobCanceledError)], [], []]);
   });
 
-  it.each([true, false])("lets a running step end first (it succeeds: %s)", async (succeeds) => {
-    const { jobs } = await testQueue();
-    const started = gate();
-    const charge = async ({ signal }: { signal: AbortSignal }) => {
-      started.open();
-      await once(signal, "abort");
-      if (!succeeds) throw new Error("aborted");
-      return "charged";
-    };
-    jobs.work(async (job) => [
-      await job.step("charge", charge, { attempts: 3 }).catch(({ name }) => name),
-      await job.step("next", () => "ran").catch(({ name }) => name),
-    ]);
-    const { id } = await jobs.add(null);
-    await started.opened;
-    await jobs.cancel(id, { graceful: true });
-    expect(await jobs.result(id)).toEqual(
-      succeeds ? ["charged", "JobCanceledError"] : ["JobCanceledError", "ran"],
-    );
-  });
+  it.each([true, false])(
+    "is thrown by the step that it has aborted (which returns: %s)",
+    async (succeeds) => {
+      const { jobs } = await testQueue();
+      const started = gate();
+      const charge = async ({ signal }: { signal: AbortSignal }) => {
+        started.open();
+        await once(signal, "abort");
+        if (!succeeds) throw new Error("aborted");
+        return "charged";
+      };
+      jobs.work(async (job) => [
+        await job.step("charge", charge, { attempts: 3 }).catch(({ name }) => name),
+        await job.step("next", () => "ran").catch(({ name }) => name),
+      ]);
+      const { id } = await jobs.add(null);
+      await started.opened;
+      await jobs.cancel(id, { graceful: true });
+      expect(await jobs.result(id)).toEqual(["JobCanceledError", "ran"]);
+    },
+  );
 
   it(
     "reaches children, which undo their work although their parent has ended",
