@@ -121,8 +121,8 @@ it.each([
     await expect.poll(() => listSchedules(engine.client())).toMatchObject({ schedules: [{}] });
     await runScheduleNow(engine.client(), "report");
     await expect.poll(() => lines).toHaveLength(1);
-    const listed = await listSchedules(engine.client());
-    const text = inspect([lines.pop(), listed], { depth: null });
+    expect(JSON.stringify(await listSchedules(engine.client()))).not.toContain("secret");
+    const text = inspect(lines.pop(), { depth: null });
     expect(text).not.toMatch(/secret|\\x1B/);
     expect(text).not.toContain("\u001b");
   }

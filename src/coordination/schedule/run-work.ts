@@ -72,7 +72,7 @@ export async function runWork(
 }
 
 function storedTextOf(error: unknown): string {
-  const text = textOf(error);
+  const text = error instanceof Error ? `${error.name}: ${error.message}` : textOf(error);
   return text.length <= errorCharsMax ? text : `${text.slice(0, errorCharsMax)}…`;
 }
 
