@@ -1,5 +1,5 @@
+import { loggedError } from "../base/logged-error.ts";
 import { logWarning } from "../client/api/log-warning.ts";
-import { loggedError } from "../raft/logged-error.ts";
 
 /** Emits a process warning, for problems that the adapted library has no way to report. */
 export function warn(what: string, error?: unknown): void {

@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
+import { loggedError } from "../base/logged-error.ts";
 import { checkSettingNames } from "../host/embedded-engine.ts";
 import type { Engine } from "../host/engine.ts";
 import { engineSettingsOf } from "../host/shared/engine-settings.ts";
 import { type SharedConfig, SharedEngine } from "../host/shared/shared-engine.ts";
 import { startConfigOf } from "../host/start-config.ts";
-import { loggedError } from "../raft/logged-error.ts";
 import { startBuildEngine } from "./build-engine.ts";
 import { isBuilding, isHelper } from "./phase.ts";
 import { processWide } from "./process-wide.ts";

@@ -1,11 +1,11 @@
 import { inspect } from "node:util";
 import { EngineError } from "../base/errors.ts";
 import type { Logger } from "../base/ports/logger.ts";
+import { checkOptionNames } from "../base/unknown-option.ts";
 import { logWarning } from "../client/api/log-warning.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import { MountedConsole } from "../console/mounted/mounted-console.ts";
 import { guardedLogger } from "../member/server/observability/guarded-hooks.ts";
-import { checkOptionNames } from "../raft/unknown-option.ts";
 import type { Engine } from "./engine.ts";
 import { lazyStoreOf } from "./mounted-stores.ts";
 

@@ -1,9 +1,9 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { EngineError } from "../base/errors.ts";
+import { nearest } from "../base/nearest.ts";
 import { shownArgument } from "../client/api/arguments/shown-argument.ts";
 import { checkTypedPath } from "../platform/user-files/typed-path.ts";
-import { nearest } from "../raft/nearest.ts";
 import { warnOfGarbledNames } from "./variable-names.ts";
 
 /** The first argument of `start`: a path, a `file:` URL, or the settings including `dataDir`. */

@@ -1,11 +1,11 @@
 import { EngineError } from "../base/errors.ts";
+import { checkOptionNames } from "../base/unknown-option.ts";
 import { isArray } from "../client/api/arguments/checks.ts";
 import { checkNoOptions, hasOptions, rejectOptions } from "../client/api/arguments/no-options.ts";
 import type { ConnectOptions } from "../client/connections/connect-options.ts";
 import { connectLazilyOver } from "../client/remote/connect.ts";
 import type { RemoteClient } from "../client/remote/remote-client.ts";
 import type { RoleKind } from "../raft/effects.ts";
-import { checkOptionNames } from "../raft/unknown-option.ts";
 import { SimulatedTransport } from "../simulator/client/simulated-transport.ts";
 import type { SimulatedNode } from "../simulator/cluster/simulated-node.ts";
 import type { Prng } from "../simulator/prng.ts";

@@ -1,5 +1,6 @@
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+// @group processes
+import { globSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { Redis } from "ioredis";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { redisClass } from "../../src/adapters/ioredis/index.ts";
@@ -180,9 +181,9 @@ describe("an import of Redis keys", () => {
 });
 
 it("has a unit in the manual for every recipe and adapter", () => {
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/reference/export.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../docs/reference/export.md"), "utf8");
   const units = page.slice(page.indexOf("## Units"), page.indexOf("## Imported jobs"));
-  const adapters = readdirSync(join(import.meta.dirname, "../src/adapters"));
-  const features = [...Object.keys(NAMED_FOLDERS), ...adapters.map((file) => file.slice(0, -3))];
+  const adapters = globSync("*/index.ts", { cwd: join(import.meta.dirname, "../../src/adapters") });
+  const features = [...Object.keys(NAMED_FOLDERS), ...adapters.map((file) => dirname(file))];
   expect(features.filter((name) => !units.includes(`\`${name}\``))).toEqual([]);
 });

@@ -1,3 +1,4 @@
+// @group processes
 /*
  * Walks the calls of the API reference, and gives each an option that it does not know. A new call is tested as
  * soon as the reference has it. It may need a receiver, or a sample for a new name of a parameter.
@@ -35,7 +36,7 @@ interface PublicCall {
 }
 
 function callsOf(page: string): PublicCall[] {
-  const text = readFileSync(join(import.meta.dirname, `../../../docs/api/${page}.md`), "utf8");
+  const text = readFileSync(join(import.meta.dirname, `../../docs/api/${page}.md`), "utf8");
   const sections = text.matchAll(/^#{3,4} (.+)\n\n```typescript\n(?!type |const )([^`]+)```/gm);
   return [...sections].flatMap(([, title = "", signature = ""]) => {
     if (!signature.includes("(") || exempt.some((one) => one.test(title))) return [];
@@ -71,7 +72,7 @@ function argumentsOf({ title, parameters }: PublicCall, samples: Record<string, 
   return at >= 0 || parameters.at(-1)?.startsWith("...") ? given : [...given, unknown];
 }
 
-const pages = readFileSync(join(import.meta.dirname, "../../../docs/api/README.md"), "utf8");
+const pages = readFileSync(join(import.meta.dirname, "../../docs/api/README.md"), "utf8");
 const calls = [...new Set(pages.match(/(?<=\]\()\w+(?=\.md)/g))]
   .filter((page) => page !== "README")
   .flatMap(callsOf);

@@ -5,4 +5,3 @@
 
 export type { RedisClass, RedisClassOptions } from "./redis-class.ts";
 export { redisClass } from "./redis-class.ts";
-export { RedisImport } from "./store/redis-import.ts";

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import { loggedError, loggedLine } from "../../raft/logged-error.ts";
+import { loggedError, loggedLine } from "../../base/logged-error.ts";
 
 /** Prints `error` with its stack and causes, and with nothing else that `loggedError` leaves out. @internal */
 export function printedError(error: unknown): string {

@@ -3,13 +3,13 @@
  * own packages import from `@d-engine/client/internal` or `@d-engine/rpc`.
  */
 
+export { nearest } from "../../base/nearest.ts";
 export {
   strangeCharacter,
   userPem,
   userSecret,
   userText,
 } from "../../platform/user-files/user-text.ts";
-export { nearest } from "../../raft/nearest.ts";
 export { CALL_STATUS, type CallStatus, callStatusName } from "../../wire/rpc/call-status.ts";
 export type {
   CallChannel,

@@ -1,8 +1,8 @@
 import { EngineError } from "../../base/errors.ts";
+import { loggedError } from "../../base/logged-error.ts";
 import type { Clock } from "../../base/ports/clock.ts";
 import type { LogFields, Logger } from "../../base/ports/logger.ts";
 import { logWarning } from "../../client/api/log-warning.ts";
-import { loggedError } from "../../raft/logged-error.ts";
 
 export interface RunReportsSetup {
   readonly clock: Clock;

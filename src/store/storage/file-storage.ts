@@ -1,4 +1,5 @@
 import { EngineError } from "../../base/errors.ts";
+import { checkOptionNames } from "../../base/unknown-option.ts";
 import type { SnapshotLabel } from "../../raft/message.ts";
 import type {
   NodeIdentity,
@@ -6,7 +7,6 @@ import type {
   OpenStorageOptions,
   StorageEngine,
 } from "../../raft/ports/storage-engine.ts";
-import { checkOptionNames } from "../../raft/unknown-option.ts";
 import { claimDirectory } from "./directory/data-directory.ts";
 import { finishExchange } from "./directory/exchange.ts";
 import { pathDamage } from "./directory/file-kinds.ts";

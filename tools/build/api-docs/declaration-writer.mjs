@@ -213,7 +213,9 @@ function typeParameters({ typeParameters: list = [] }) {
 
 /** @param {Signature} signature */
 function signatureText(signature) {
-  const parameters = (signature.parameters ?? []).map(({ name, flags, type }) => {
+  // `...extra: []` only refuses options.
+  const given = (signature.parameters ?? []).filter(({ name }) => name !== "extra");
+  const parameters = given.map(({ name, flags, type }) => {
     const shown = name === "__namedParameters" ? "options" : name;
     return `${flags.isRest ? "..." : ""}${shown}${flags.isOptional ? "?" : ""}: ${typeText(type)}`;
   });

@@ -1,7 +1,7 @@
 import { getMaxListeners, setMaxListeners } from "node:events";
 import { runInNewContext } from "node:vm";
 import { describe, expect, it } from "vitest";
-import { nearest } from "../../../raft/nearest.ts";
+import { nearest } from "../../../base/nearest.ts";
 import { CALL_CHECKS, type CallOptions } from "../client-types.ts";
 import { isArray, isBoolean, isFunction, isNumber, isOneOf, isSecret } from "./checks.ts";
 import { declareCall, declareOptions } from "./declare-call.ts";

@@ -1,6 +1,6 @@
 import { defaultMaxListeners, getMaxListeners, setMaxListeners } from "node:events";
 import { EngineError } from "../../../base/errors.ts";
-import { unknownOption } from "../../../raft/unknown-option.ts";
+import { unknownOption } from "../../../base/unknown-option.ts";
 import { shownArgument } from "./shown-argument.ts";
 
 /** Throws `INVALID_REQUEST` if `value` is not valid for the argument `name` of `call`. @internal */

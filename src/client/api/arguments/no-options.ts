@@ -2,7 +2,7 @@
  * A call without options ends its parameters with `...extra: []`, and refuses options there. Other values pass,
  * because such a call is a valid callback: `ids.map(jobs.inspect, jobs)` adds an index.
  */
-import { unknownOption } from "../../../raft/unknown-option.ts";
+import { unknownOption } from "../../../base/unknown-option.ts";
 
 /** Throws `INVALID_REQUEST` if the call, which has no options, was given some. @internal */
 export function checkNoOptions(call: string, extra: readonly unknown[]): void {

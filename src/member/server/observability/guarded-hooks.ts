@@ -1,5 +1,5 @@
+import { loggedError, loggedLine } from "../../../base/logged-error.ts";
 import type { LogFields, Logger } from "../../../base/ports/logger.ts";
-import { loggedError, loggedLine } from "../../../raft/logged-error.ts";
 import type { RecoveryProgress } from "../../../raft/ports/storage-engine.ts";
 import { type Level, writeTo } from "./logger-dialects.ts";
 

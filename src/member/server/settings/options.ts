@@ -1,7 +1,7 @@
 import { EngineError } from "../../../base/errors.ts";
 import { type NodeId, nodeId } from "../../../base/ids.ts";
+import { nearest } from "../../../base/nearest.ts";
 import { problemOf, type SettingRules, shownSetting } from "../../../base/settings/setting-rule.ts";
-import { nearest } from "../../../raft/nearest.ts";
 import {
   type RaftOptions,
   resolveRaftOptions,

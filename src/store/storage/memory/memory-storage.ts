@@ -1,13 +1,13 @@
 import { EngineError } from "../../../base/errors.ts";
 import { invariant } from "../../../base/invariant.ts";
 import type { Clock } from "../../../base/ports/clock.ts";
+import { checkOptionNames } from "../../../base/unknown-option.ts";
 import type {
   NodeIdentity,
   OpenedStorage,
   OpenStorageOptions,
   StorageEngine,
 } from "../../../raft/ports/storage-engine.ts";
-import { checkOptionNames } from "../../../raft/unknown-option.ts";
 import { nodeClock } from "../node/node-clock.ts";
 import {
   type MemoryLogContent,

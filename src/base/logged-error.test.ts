@@ -1,6 +1,6 @@
 import { inspect } from "node:util";
 import { expect, it } from "vitest";
-import { EngineError, isEngineError } from "../base/errors.ts";
+import { EngineError, isEngineError } from "./errors.ts";
 import { loggedError, loggedLine } from "./logged-error.ts";
 
 const headers = { authorization: "Bearer secret" };

@@ -1,4 +1,4 @@
-import { EngineError } from "../base/errors.ts";
+import { EngineError } from "./errors.ts";
 import { nearest } from "./nearest.ts";
 
 /** Returns the error for an option that is not among `known`, with the closest match. @internal */
