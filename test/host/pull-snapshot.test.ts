@@ -17,7 +17,7 @@ it("pullSnapshot downloads a real leader's state into a joining node's storage",
   const opened = await new MemoryStorage(nodeClock).open({ createIdentity: () => engine.identity });
   const label = await pullSnapshot({
     endpoints: [endpoint],
-    identity: { clusterId, nodeId: nodeId(2), instanceId: "2".repeat(32), featureLevel: 1 },
+    identity: { clusterId, nodeId: nodeId(2), instanceId: "2".repeat(32), featureLevel: 12 },
     snapshots: opened.snapshots!,
     logger: silentLogger,
   });

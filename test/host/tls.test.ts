@@ -101,7 +101,7 @@ describe("the cluster secret", () => {
     metadata.set("x-d-engine-cluster-id", engine.identity.clusterId);
     metadata.set("x-d-engine-node-id", "2");
     metadata.set("x-d-engine-instance-id", "ab".repeat(16));
-    metadata.set("x-d-engine-feature-level", "1");
+    metadata.set("x-d-engine-feature-level", "12");
     const client = new Client(listen, credentials.createInsecure());
     const { term } = engine.localNode.status();
     const details = await new Promise((resolve) => {

@@ -1,6 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { Bed } from "../../../test/etcd/bed.ts";
-import { EngineError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { encodeSystemCommand } from "../../member/node/driver/membership/system-command.ts";
 import { resolved } from "../../member/node/driver/testing/outcome.ts";
@@ -112,16 +111,5 @@ describe("members that are added through the etcd API", () => {
       { answer: { member: { ID: 4n, isLearner: true } } },
       { text: "etcdserver: unhealthy cluster" },
     ]);
-  });
-
-  it("cannot be learners while a member runs an older version", async () => {
-    const older = new EngineError("VERSION_MISMATCH", "older");
-    const gate = vi.spyOn(leader().running.node.features, "refusal").mockReturnValue(older);
-    try {
-      await expect(add(4, true)).rejects.toThrow("etcdserver: not capable");
-      expect(await add(4, false)).toMatchObject({ ID: 4n });
-    } finally {
-      gate.mockRestore();
-    }
   });
 });

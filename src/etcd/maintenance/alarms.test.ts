@@ -1,6 +1,5 @@
-import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { Bed } from "../../../test/etcd/bed.ts";
-import { EngineError } from "../../base/errors.ts";
 import { resolved } from "../../member/node/driver/testing/outcome.ts";
 import { type Cluster, startCluster } from "../../member/node/driver/testing/start-kv-node.ts";
 import { Slab } from "../../wire/codec/slab.ts";
@@ -100,15 +99,5 @@ describe("an alarm that an operator raises", () => {
     await expect(leader.running.node.write(remove)).rejects.toThrow(/etcdctl alarm disarm/);
     const renew = encodeKvWrite(new Slab(), { kind: "leaseKeepAlive", id: 7 });
     await resolved(nodes.clock, leader.running.node.write(renew));
-  });
-
-  it("is refused while a member runs an older version, but disarming still succeeds", async () => {
-    const older = new EngineError("VERSION_MISMATCH", "older");
-    const gate = vi.spyOn(leader.running.node.features, "refusal").mockReturnValue(older);
-    onTestFinished(() => gate.mockRestore());
-    expect(await alarm(leader, Action.ACTIVATE, NOSPACE)).toBe("etcdserver: not capable");
-    expect(await alarm(leader, Action.DEACTIVATE, NOSPACE)).toEqual([]);
-    gate.mockReturnValue(new EngineError("CLUSTER_UNAVAILABLE", "start node 3"));
-    expect(await alarm(leader, Action.ACTIVATE, NOSPACE)).toBe("etcdserver: start node 3");
   });
 });

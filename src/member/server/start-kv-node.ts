@@ -35,7 +35,6 @@ import {
 import { checkMemberJoin } from "./join/join-target.ts";
 import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.ts";
 import { returnWithNewDirectory } from "./join/return-to-cluster.ts";
-import { hasOlderProcesses, objectionOfOlderProcesses } from "./local/older-processes.ts";
 import { aloneMarkerPath, markWhileAlone } from "./local/standby/alone-marker.ts";
 import { renewalPath } from "./local/standby/renewal-file.ts";
 import { RenewalReader } from "./local/standby/renewal-reader.ts";
@@ -134,7 +133,12 @@ async function openOrRejoin(
   // Also contact any new addresses from the settings. The known addresses are checked below.
   void search?.greetNew(members);
   const isEmpty = node.status().lastLogIndex === 0;
-  const objection = isEmpty ? founding?.abandoned : await founding?.objection(members);
+  const objection = isEmpty
+    ? founding?.abandoned
+    : await founding?.objection(members).catch(async (error: unknown) => {
+        await node.driver.close();
+        throw error;
+      });
   if (!objection) return started;
   const addresses = givenAddresses(settings);
   const rejoinSetup = { ...joinTransport(security), settings, hooks, members, addresses };
@@ -207,7 +211,6 @@ async function openKvNode(
     hooks.onProgress?.(progress);
   };
   const diskSpace = new DiskSpace(owned.realPath, nodeClock.nowMs);
-  const lockDirectory = `${directory}/${LOCK_NAME}`;
   const files = {
     storage,
     joinInstanceId,
@@ -217,9 +220,6 @@ async function openKvNode(
     realPath: owned.realPath,
     usesPages: true,
     damageReporter: damageReporter(owned, hooks.logger),
-    mayConvert: async () => !(await hasOlderProcesses(lockDirectory, owned.system)),
-    levelObjection: (level: number) =>
-      objectionOfOlderProcesses(level, lockDirectory, owned.system),
   };
   const onNode = (node: KvNode): void =>
     honorRenewalFiles(node, owned, hooks.reachedAt !== undefined);
@@ -262,8 +262,6 @@ type NodeFiles = Pick<StartedKvNode, "diskSpace"> & { readonly realPath?: string
     | "fileSystem"
     | "clock"
     | "usesPages"
-    | "mayConvert"
-    | "levelObjection"
     | "damageReporter"
   >;
 

@@ -1,4 +1,3 @@
-import type { EngineError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../base/ports/clock.ts";
 import { type Logger, silentLogger } from "../../base/ports/logger.ts";
@@ -51,10 +50,6 @@ export interface StartNodeSetup<Result> extends StartSurroundings {
   readonly damageReporter?: DamageReporter | undefined;
   /** Whether the state machine keeps its data in page files. @internal */
   readonly usesPages?: boolean | undefined;
-  /** Whether no process of an older release shares the directory. @internal */
-  readonly mayConvert?: (() => Promise<boolean>) | undefined;
-  /** Refuses a feature level that a process in the directory does not support. @internal */
-  readonly levelObjection?: ((level: number) => EngineError | undefined) | undefined;
   /** The clock of the node and its embedded clients. @internal */
   readonly clock?: Clock | undefined;
   /** Returns a command that this node logs before any write whenever it becomes the leader. */
@@ -89,11 +84,6 @@ export async function startNode<Result>(
   const { settings, signal } = setup;
   const logger = setup.logger ?? silentLogger;
   signal?.throwIfAborted();
-  if (settings.ports.grpcFraming === "library") {
-    logger.warn(
-      'grpc_framing = "library" has no effect: d-engine always uses its own gRPC stack. Remove the setting.',
-    );
-  }
   const security = await NodeSecurity.open(settings.security, logger, setup.tlsUse);
   try {
     return await startSecured(setup, security, logger);
@@ -152,8 +142,6 @@ async function startSecured<Result>(
     observer: diagnostics,
     logTap: setup.logTap,
     damageReporter: setup.damageReporter,
-    mayConvert: setup.mayConvert,
-    levelObjection: setup.levelObjection,
     lease,
     onProgress,
     signal,

@@ -17,8 +17,6 @@ export interface PagesWatch {
 /** Wraps a page store to report its checkpoints, and to keep injected faults from the checkers. */
 export class ObservedPages implements PageStore {
   readonly crc32: PageStore["crc32"];
-  /** Whether the node has been allowed to convert its directory. */
-  mayConvert = false;
   readonly #store: PageStore;
   readonly #watch: PagesWatch;
   #published: LogId | undefined;
@@ -43,7 +41,7 @@ export class ObservedPages implements PageStore {
   }
 
   get isConverting(): boolean {
-    return this.mayConvert && !this.isConverted;
+    return !this.isConverted;
   }
 
   get newest(): LogId | undefined {

@@ -91,11 +91,6 @@ export async function startSimulated(
     limits: setup.limitsAt?.(process.incarnation),
     replaceAfterMs,
     logger,
-    mayConvert: async () => {
-      const isAllowed = world.nowMs >= (start.paged?.convertsAtMs ?? 0);
-      if (pages !== undefined) pages.mayConvert = isAllowed;
-      return isAllowed;
-    },
   });
   const program = isStore
     ? new MemberProgram({ ...outside, clock, member, store: machine, address })

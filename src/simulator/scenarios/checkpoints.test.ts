@@ -97,7 +97,7 @@ describe("a node with page files", () => {
   it("survives a power cut at each disk operation of a conversion", async () => {
     const formats = new Set<string>();
     for (let operation = 1, isCut = true; isCut; operation++) {
-      const upgrade = { firstOldChance: 1, laterOldChance: 0, atMs: 0 };
+      const upgrade = { firstOldChance: 1, laterOldChance: 0 };
       const script = await Script.startCalm({ ...lonePlan, seed: operation, pages: { upgrade } });
       const node = await script.leader();
       const ledger = new Ledger(script);

@@ -7,8 +7,6 @@ export interface PagedStart {
   /** If false, the node runs as a release that knows only format 1, unless it has converted. */
   readonly usesPages: boolean;
   readonly sizes: Partial<PageSizes>;
-  /** The world time from which a directory of format 1 may be converted. */
-  readonly convertsAtMs: number;
 }
 
 /** Picks the release and the sizes for one start of a node. */
@@ -24,7 +22,7 @@ export function pagedStartOf(
     ...(cachePages && { cacheBytes: Math.max(cacheBytesMin, page * random.pick(cachePages)) }),
   };
   const oldChance = incarnation <= 1 ? upgrade?.firstOldChance : upgrade?.laterOldChance;
-  return { usesPages: !random.chance(oldChance ?? 0), sizes, convertsAtMs: upgrade?.atMs ?? 0 };
+  return { usesPages: !random.chance(oldChance ?? 0), sizes };
 }
 
 /**
@@ -84,7 +82,6 @@ function drawUpgrade(random: Prng, plan: Plan) {
   const profile = {
     firstOldChance: random.pick([0.7, 1]),
     laterOldChance: random.pick([0, 0.3]),
-    atMs: random.between(0, plan.faultyMs * 0.8),
   };
   const faults: Fault[] = [];
   for (let target = 1; target <= plan.voters + plan.learners; target++) {

@@ -225,8 +225,6 @@ export interface PagesProfile {
     /** The probability of the old release at a node's first start, and at each later one. */
     readonly firstOldChance: number;
     readonly laterOldChance: number;
-    /** The world time from which directories may be converted. */
-    readonly atMs: number;
   };
 }
 

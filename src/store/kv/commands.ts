@@ -2,7 +2,6 @@ import type { LogIndex } from "../../base/ids.ts";
 import type { ExchangeCommand } from "../../wire/codec/exchange.ts";
 import { keyToString, stringToKey } from "../../wire/codec/key-string.ts";
 import type { KeySpan, TxnCommand, TxnOperation } from "../../wire/codec/kv-command.ts";
-import type { PutCommand } from "../../wire/codec/put-command.ts";
 import type { WriteCommand } from "../../wire/codec/write-command.ts";
 import type { Access } from "./auth/access.ts";
 import { changedAuth, problemOf } from "./auth/apply-auth.ts";
@@ -34,20 +33,11 @@ import { applyTime } from "./leases/time.ts";
 import { type KvLimits, originOf } from "./limits.ts";
 import { type InParts, PART_KEYS } from "./parts.ts";
 import { type KeyRange, spanRange } from "./prefix-range.ts";
-import { hasLease, putGrows, putMayGrow } from "./room/growth.ts";
+import { putGrows, putMayGrow } from "./room/growth.ts";
 import type { WriteOutcome, WriteRefusal } from "./write-outcome.ts";
 
-/** The feature levels that commands need. `node/kv-node/feature-gate.ts` describes all levels. */
-export const BASIC_LEVEL = 1;
-export const KV_COMMANDS_LEVEL = 2;
-export const AUTH_LEVEL = 3;
-export const KEEP_LEASE_LEVEL = 4;
-export const ETCD_LEVEL = 6;
-export const EXPIRY_LEVEL = 7;
-export const ETCD_PARITY_LEVEL = 8;
-export const RESTORED_CLUSTER_LEVEL = 10;
-export const EXCHANGE_LEVEL = 11;
-export const COUNTER_LEVEL = 12;
+/** The feature level that every member supports. `node/kv-node/feature-gate.ts` describes levels. */
+export const BASE_LEVEL = 12;
 
 /** The rules for one kind of log entry. None is optional, so a new kind must state them all. */
 interface CommandRules<C extends WriteCommand> {
@@ -82,6 +72,7 @@ interface CommandRules<C extends WriteCommand> {
 
 const client = () => "client" as const;
 const leader = () => "leader" as const;
+const base = () => BASE_LEVEL;
 const always = () => true;
 const never = () => false;
 const nothing = () => undefined;
@@ -94,7 +85,7 @@ const commands: {
 } = {
   put: {
     proposer: client,
-    level: putLevel,
+    level: base,
     needsStamp: ({ ttlMs }) => ttlMs !== 0,
     check: checkPut,
     checkState: nothing,
@@ -109,7 +100,7 @@ const commands: {
   },
   delete: {
     proposer: client,
-    level: () => BASIC_LEVEL,
+    level: base,
     needsStamp: never,
     check: ({ key }, limits) => checkKey(key.length, limits),
     checkState: nothing,
@@ -122,7 +113,7 @@ const commands: {
   },
   compareAndSwap: {
     proposer: client,
-    level: () => BASIC_LEVEL,
+    level: base,
     needsStamp: never,
     check({ key, expected, value }, limits) {
       checkKey(key.length, limits);
@@ -139,8 +130,7 @@ const commands: {
   },
   deleteRange: {
     proposer: client,
-    // Older builds cannot decode the field, whatever its value.
-    level: ({ unlimited }) => (unlimited === undefined ? KV_COMMANDS_LEVEL : ETCD_PARITY_LEVEL),
+    level: base,
     needsStamp: never,
     check: checkSpan,
     checkState: nothing,
@@ -153,7 +143,7 @@ const commands: {
   },
   txn: {
     proposer: client,
-    level: txnLevel,
+    level: base,
     needsStamp: ({ success, failure }) =>
       success.some(stepNeedsStamp) || failure.some(stepNeedsStamp),
     check: checkTxn,
@@ -170,7 +160,7 @@ const commands: {
   },
   leaseGrant: {
     proposer: client,
-    level: ({ alias, keysMax }) => etcdLevelWith(alias ?? keysMax),
+    level: base,
     needsStamp: always,
     check: checkLeaseGrant,
     checkState: (_, { leases }, limits) =>
@@ -184,7 +174,7 @@ const commands: {
   },
   leaseKeepAlive: {
     proposer: client,
-    level: ({ alias }) => etcdLevelWith(alias),
+    level: base,
     needsStamp: always,
     check: ({ id, alias }) => checkNamedLease(id, alias),
     checkState: nothing,
@@ -198,7 +188,7 @@ const commands: {
   },
   leaseRevoke: {
     proposer: client,
-    level: ({ alias }) => etcdLevelWith(alias),
+    level: base,
     needsStamp: never,
     check: ({ id, alias }) => checkNamedLease(id, alias),
     checkState: nothing,
@@ -212,7 +202,7 @@ const commands: {
   },
   compact: {
     proposer: client,
-    level: () => KV_COMMANDS_LEVEL,
+    level: base,
     needsStamp: never,
     check({ revision }) {
       if (revision === 0) refuse("cannot compact revision 0; use 1 or higher");
@@ -227,7 +217,7 @@ const commands: {
   },
   expire: {
     proposer: leader,
-    level: () => KV_COMMANDS_LEVEL,
+    level: base,
     needsStamp: always,
     check({ leases }) {
       if (leases.length <= EXPIRE_LEASES_MAX) return;
@@ -244,7 +234,7 @@ const commands: {
   },
   time: {
     proposer: leader,
-    level: () => KV_COMMANDS_LEVEL,
+    level: base,
     needsStamp: always,
     check: nothing,
     checkState: nothing,
@@ -257,7 +247,7 @@ const commands: {
   },
   auth: {
     proposer: () => "authService",
-    level: ({ etcd }) => (etcd ? ETCD_LEVEL : AUTH_LEVEL),
+    level: base,
     needsStamp: never,
     check(command) {
       const problem = problemOf(command);
@@ -282,7 +272,7 @@ const commands: {
   },
   begin: {
     proposer: (command) => (raisesRevision(command) ? "leader" : "client"),
-    level: (command) => (raisesRevision(command) ? RESTORED_CLUSTER_LEVEL : ETCD_LEVEL),
+    level: base,
     needsStamp: never,
     check: nothing,
     checkState: nothing,
@@ -296,7 +286,7 @@ const commands: {
   },
   exchange: {
     proposer: client,
-    level: () => EXCHANGE_LEVEL,
+    level: base,
     needsStamp: hasTtl,
     check: checkExchange,
     checkState: nothing,
@@ -313,7 +303,7 @@ const commands: {
   },
   add: {
     proposer: client,
-    level: () => COUNTER_LEVEL,
+    level: base,
     needsStamp: ({ ttlMs }) => ttlMs !== 0,
     check: (add, limits) => checkPut(firstPutOf(add, longestCounter), limits),
     checkState: nothing,
@@ -372,31 +362,4 @@ function writesOf({ success, failure }: TxnCommand): WriteCommand[] {
 
 function stepNeedsStamp(step: TxnOperation): boolean {
   return step.kind !== "range" && rulesOf(step).needsStamp(step);
-}
-
-function putLevel(put: PutCommand): number {
-  if (put.expiresAtMs !== undefined) return EXPIRY_LEVEL;
-  if (put.keepValue || put.leaseAlias !== undefined) return ETCD_LEVEL;
-  if (put.keepLease) return KEEP_LEASE_LEVEL;
-  return put.ttlMs !== 0 || hasLease(put) ? KV_COMMANDS_LEVEL : BASIC_LEVEL;
-}
-
-function txnLevel({ compares, success, failure, unlimited }: TxnCommand): number {
-  let level = unlimited === undefined ? KV_COMMANDS_LEVEL : ETCD_PARITY_LEVEL;
-  for (const { target, alias } of compares) {
-    level = Math.max(level, target === "count" ? EXPIRY_LEVEL : etcdLevelWith(alias));
-  }
-  for (const step of success) level = Math.max(level, stepLevel(step));
-  for (const step of failure) level = Math.max(level, stepLevel(step));
-  return level;
-}
-
-function stepLevel(step: TxnOperation): number {
-  if (step.kind !== "range") return rulesOf(step).level(step);
-  return step.revision === 0 ? KV_COMMANDS_LEVEL : ETCD_LEVEL;
-}
-
-/** The level of a command with an optional field that was added for the etcd API. */
-function etcdLevelWith(field: bigint | number | undefined): number {
-  return field === undefined ? KV_COMMANDS_LEVEL : ETCD_LEVEL;
 }

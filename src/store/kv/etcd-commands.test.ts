@@ -156,43 +156,6 @@ describe("a lease with an ID chosen by an etcd client", () => {
   });
 });
 
-it.each([
-  { name: "begin", command: { kind: "begin" } },
-  { name: "a kept value", command: keepingValue("a") },
-  { name: "a put", command: { ...putOf("a"), leaseAlias: -7n } },
-  { name: "a grant", command: { kind: "leaseGrant", id: 0, ttlMs: 1, session: false, alias: -7n } },
-  {
-    name: "a lease key limit",
-    command: { kind: "leaseGrant", id: 0, ttlMs: 1, session: false, keysMax: 7 },
-  },
-  { name: "a keep-alive", command: { kind: "leaseKeepAlive", id: 0, alias: -7n } },
-  { name: "a revocation", command: { kind: "leaseRevoke", id: 0, alias: -7n } },
-  {
-    name: "a compare",
-    command: {
-      ...{ kind: "txn", success: [], failure: [] },
-      compares: [
-        {
-          ...{ key: bytes("a"), rangeEnd: undefined, target: "lease", result: "less" },
-          ...{ number: 0, value: bytes(""), alias: 1n },
-        },
-      ],
-    },
-  },
-] as { readonly name: string; readonly command: KvCommand }[])(
-  "an etcd-specific command requires feature level 6: $name",
-  ({ command }) => {
-    const machine = new KvStateMachine();
-    expect(machine.demandsOf(write(command))).toMatchObject({ level: 6, etcd: true });
-    const inTxn = { kind: "txn", compares: [], success: [], failure: [command] } as const;
-    if (command.kind !== "put" && command.kind !== "txn") return;
-    expect(machine.demandsOf(write(inTxn as unknown as KvCommand))).toMatchObject({
-      level: 6,
-      etcd: true,
-    });
-  },
-);
-
 it("enforces a lease's custom key limit", () => {
   const grant = { kind: "leaseGrant", id: 1, ttlMs: 9, session: false } as const;
   const machine = machineWith(write({ ...grant, keysMax: 1 }), write({ ...putOf("a"), lease: 1 }));
@@ -221,17 +184,5 @@ describe("an unlimited transaction", () => {
     expect(validate({ ...nested(100, ...puts), unlimited: true })).toThrow(
       /add up to more than 80000/,
     );
-  });
-
-  it("needs the support of all members, as does an unlimited delete", () => {
-    const machine = new KvStateMachine();
-    const remove = { kind: "deleteRange", key: bytes("a"), rangeEnd: bytes("b") } as const;
-    for (const command of [nested(1), remove]) {
-      expect(machine.demandsOf(write(command)).unlimited).toBeUndefined();
-      expect(machine.demandsOf(write({ ...command, unlimited: true }))).toMatchObject({
-        level: 8,
-        unlimited: true,
-      });
-    }
   });
 });

@@ -121,7 +121,7 @@ function callGrpc(
 ): Promise<Outcome> {
   const { clusterId } = node.node.identity;
   const { name, method, request } = methodTable({ ...stranger, clusterId })[at]!;
-  const identity = { ...stranger, clusterId, featureLevel: 1 } as Parameters<
+  const identity = { ...stranger, clusterId, featureLevel: 12 } as Parameters<
     typeof identityHeaders
   >[0];
   const isSilent = wake && name.endsWith("RaftClientService/Watch");

@@ -29,7 +29,7 @@ function headersOf({ node }: FullNode, claim: Claim): Record<string, string> {
     "x-d-engine-cluster-id": node.identity.clusterId,
     "x-d-engine-node-id": String(claim.nodeId),
     "x-d-engine-instance-id": claim.instanceId,
-    "x-d-engine-feature-level": "1",
+    "x-d-engine-feature-level": "12",
     "x-d-engine-recorded-at": "1000000",
   };
 }

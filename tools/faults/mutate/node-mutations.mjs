@@ -423,8 +423,8 @@ export const nodeMutations = [
     name: "first-contacts-not-recorded",
     breaks: "a replaced directory never votes",
     file: "src/member/node/members/start-member.ts",
-    find: "[registrar, levels] = [instances, features];",
-    replace: "levels = features;",
+    find: "registrar = instances;",
+    replace: "",
     tests: ["src/member/node/members/start-member.test.ts"],
   },
   {

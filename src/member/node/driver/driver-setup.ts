@@ -80,8 +80,6 @@ export interface DriverSetup<Result> {
    * @defaultValue false
    */
   readonly skipsMaintenance?: boolean | undefined;
-  /** Whether no older release needs to open the storage. @defaultValue always @internal */
-  readonly mayConvert?: (() => Promise<boolean>) | undefined;
   /** Called when a follower's log is missing entries that it had acknowledged. */
   readonly onLostLog?: ((peer: NodeId) => void) | undefined;
   /** Called periodically during a long period without contact from a leader. */

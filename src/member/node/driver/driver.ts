@@ -79,6 +79,8 @@ export class Driver<Result> {
   readonly skipsMaintenance: boolean;
   /** Called before the node closes or changes its membership; see `proposeDeferred`. @internal */
   logDeferred: (() => void) | undefined;
+  /** Returns true if it has proposed a command, which is then logged ahead of the change. @internal */
+  beforeMembershipChange: (() => boolean) | undefined;
   readonly #hasRoomForDeferred: boolean;
   readonly #log: LogStore;
   readonly #parts: DriverParts<Result>;
@@ -310,6 +312,7 @@ export class Driver<Result> {
     options?: MembershipChangeOptions,
   ): Promise<MembershipConfiguration> {
     this.logDeferred?.();
+    if (this.beforeMembershipChange?.()) this.#requests.flush();
     return this.#timed(this.#requests.changeMembership(change, options), options);
   }
 

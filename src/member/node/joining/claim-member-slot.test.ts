@@ -41,6 +41,7 @@ function newcomer(
       instanceId: own,
       hasData: true,
       term: 3 as Term,
+      featureLevel: 12,
     };
     const usual = {
       from,
@@ -113,6 +114,21 @@ function newcomer(
 const replaced = { standing: "replaced", knownAs: lost } as const;
 
 describe("claimMemberSlot", () => {
+  it("does not join members that are older than 0.6.0", async () => {
+    const old = {
+      clusterId,
+      nodeId: 2 as NodeId,
+      instanceId: lost,
+      hasData: true,
+      term: 3 as Term,
+    };
+    const { place, asked } = newcomer({
+      2: { from: { ...old, featureLevel: 11 }, mustJoin: true },
+    });
+    await expect(place).rejects.toMatchObject({ code: "VERSION_MISMATCH" });
+    expect(asked).toEqual([]);
+  });
+
   it("does not join if the other members are new or unreachable", async () => {
     expect(await newcomer({ 2: {}, 3: {} }).place).toBeUndefined();
     expect(await newcomer({}).place).toBeUndefined();

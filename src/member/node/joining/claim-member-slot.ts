@@ -14,6 +14,7 @@ import {
   type Greeting,
 } from "../members/introduction.ts";
 import type { GivenAddress } from "../members/member-search.ts";
+import { refuseOldRelease } from "../members/old-release.ts";
 import { otherInitialMembers } from "../members/other-initial-members.ts";
 import type { PeerProof } from "../members/peer-proof.ts";
 import { RESCUE_ADVICE } from "../members/rescue-advice.ts";
@@ -65,7 +66,8 @@ const attemptMs = 12_000;
  * the node must join, waits indefinitely for the leader to admit it. Resolves to `undefined` if
  * there is nothing to join, and the node then starts normally (`ClusterBootstrap`).
  *
- * @throws EngineError `NODE_REPLACED` if the leader refuses the node permanently
+ * @throws EngineError `NODE_REPLACED` if the leader refuses the node permanently;
+ *   `VERSION_MISMATCH` if the cluster runs a release before 0.6.0
  */
 export async function claimMemberSlot(setup: MemberSlotSetup): Promise<Joined | undefined> {
   const { clock, logger, signal, pending } = setup;
@@ -77,6 +79,8 @@ export async function claimMemberSlot(setup: MemberSlotSetup): Promise<Joined | 
     const pauseMs = backoff.nextMs();
     signal?.throwIfAborted();
     const newest = await newestHandshake(setup);
+    const tooOld = newest && refuseOldRelease(newest.from);
+    if (tooOld !== undefined) throw new EngineError("VERSION_MISMATCH", tooOld);
     const instanceId = await pending.known();
     if (newest !== undefined) slot = slotFor(setup, newest, instanceId);
     if (slot === undefined) return undefined;

@@ -8,13 +8,7 @@ import type { ClusterTime } from "../driver/cluster-time.ts";
 import type { AlarmState } from "../driver/membership/alarm-log.ts";
 import type { Admission } from "../driver/writes/admission-control.ts";
 import { accessOf, type Caller, identityOf, PROGRAM, throwDenial } from "./caller.ts";
-import {
-  AUTH_LEVEL,
-  COUNTER_LEVEL,
-  EXCHANGE_LEVEL,
-  type FeatureGate,
-  KV_COMMANDS_LEVEL,
-} from "./feature-gate.ts";
+import type { FeatureGate } from "./feature-gate.ts";
 import { checkAlarms } from "./raised-alarms.ts";
 
 export interface KvIntakeDriver {
@@ -57,7 +51,7 @@ export class KvIntake {
    * Never modifies `command`, which may be forwarded to another node later.
    *
    * @throws EngineError `INVALID_REQUEST`, `NOT_LEADER`, `LEADER_CHANGED`, `VERSION_MISMATCH`,
-   *   `CLUSTER_UNAVAILABLE`, `UNAUTHENTICATED` or `PERMISSION_DENIED`, or `DISK_FULL` or
+   *   `UNAUTHENTICATED` or `PERMISSION_DENIED`, or `DISK_FULL` or
    *   `DATA_CORRUPTION` during an operator's alarm; the write had no effect
    */
   admit(command: Uint8Array, caller?: Caller): KvProposal | undefined {
@@ -88,7 +82,7 @@ export class KvIntake {
     const demands = this.#store.admitClient(command);
     if (isPlain && !demands.stamp) return undefined;
     this.checkLeads();
-    this.#checkLevel(Math.max(demands.level, KV_COMMANDS_LEVEL));
+    this.#checkLevel(demands.level);
     return this.#stampedIf(demands, command);
   }
 
@@ -122,8 +116,7 @@ export class KvIntake {
 
   /** Adds the caller's identity, so that permissions are checked again at apply time. */
   #admitAs(command: Uint8Array, caller: Caller | undefined, demands: CommandDemands): KvProposal {
-    // A restored backup may have auth enabled before the auth feature level is recorded.
-    this.#checkLevel(Math.max(demands.level, AUTH_LEVEL));
+    this.#checkLevel(demands.level);
     const { auth } = this.#store;
     if (!this.#needsIdentity(caller)) return this.#stampedIf(demands, command);
     const named = withIdentity(this.#stamped, command, identityOf(auth, caller));
@@ -132,10 +125,7 @@ export class KvIntake {
 
   #checkLevel(level: number): void {
     const refusal = this.#features.refusal(level);
-    if (refusal === undefined) return;
-    // Workers and counters can do without their levels, so they must not wait for a member that is down.
-    const isOptional = level === EXCHANGE_LEVEL || level === COUNTER_LEVEL;
-    throw isOptional ? new EngineError("VERSION_MISMATCH", refusal.message) : refusal;
+    if (refusal !== undefined) throw refusal;
   }
 
   #stampedIf({ stamp, isRenewal, inTurn }: CommandDemands, command: Uint8Array): KvProposal {

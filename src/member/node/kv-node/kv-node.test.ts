@@ -175,7 +175,7 @@ describe("KvNode.write with a feature gate", () => {
     refusal: (level) => new EngineError("VERSION_MISMATCH", `node 2 does not know level ${level}`),
   };
 
-  it("allows only basic writes while a member runs an older version", async () => {
+  it("refuses the commands of a level that a member lacks, and admits other writes", async () => {
     const leader = await startLeader();
     const node = new KvNode(leader.node.driver, leader.store, closed);
     for (const command of [
@@ -187,30 +187,6 @@ describe("KvNode.write with a feature gate", () => {
       expect(outcomeOf(await settled(node.write(command)))).toBe("VERSION_MISMATCH rejected");
     }
     expect(outcomeOf(await runUntilSettled(leader, node.write(put("k", "v"))))).toBe("resolved");
-  });
-
-  it("requires exactly the feature level that a command needs", async () => {
-    const leader = await startLeader();
-    const asked: number[] = [];
-    const refusal = (level: number) => void asked.push(level);
-    const node = new KvNode(leader.node.driver, leader.store, { refusal });
-    asked.length = 0;
-    await resolved(leader.clock, node.write(putFor("k", "v", 60_000)));
-    const kept = {
-      kind: "put",
-      key: utf8("k"),
-      value: utf8("w"),
-      ttlMs: 0,
-      keepLease: true,
-    } as const;
-    await resolved(leader.clock, node.write(kv(kept)));
-    const txn = { kind: "txn", compares: [], success: [], failure: [kept] } as const;
-    await resolved(leader.clock, node.write(kv(txn)));
-    await resolved(leader.clock, node.write(kv({ kind: "begin" })));
-    await resolved(leader.clock, node.write(kv({ ...kept, value: utf8(""), keepValue: true })));
-    // Ignore level 2, which the maintenance proposer also checks.
-    expect(asked.filter((level) => level > 2)).toEqual([4, 4, 6, 6]);
-    expect(asked).toContain(2);
   });
 });
 

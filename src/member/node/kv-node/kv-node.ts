@@ -40,7 +40,7 @@ import { accessOf, type Caller, LOCAL_IDENTITY, throwDenial } from "./caller.ts"
 import { DeferredRenewals } from "./deferred-renewals.ts";
 import { EarlyReleases } from "./early-releases.ts";
 import { ExpiryGate, type OnHeld, type Ranges } from "./expiry-gate.ts";
-import { AUTH_LEVEL, type FeatureGate, KV_COMMANDS_LEVEL, openGate } from "./feature-gate.ts";
+import { type FeatureGate, openGate } from "./feature-gate.ts";
 import { HistorySpan } from "./history-span.ts";
 import { KvIntake, type KvProposal } from "./kv-intake.ts";
 import type {
@@ -85,7 +85,6 @@ export class KvNode implements LocalNode {
   readonly store: KvStateMachine;
   readonly membership: LocalMembership;
   readonly auth: NodeAuth;
-  readonly features: FeatureGate;
   /** Set by a server that takes scheduled backups. @internal */
   backupReport?: () => NonNullable<LocalNodeStatus["backups"]>;
   /** @internal */
@@ -135,13 +134,12 @@ export class KvNode implements LocalNode {
     invariant(driver.time.follows, "the driver of a key-value store must be started with kvStamps");
     this.driver = driver;
     this.store = store;
-    this.features = features;
     this.#guard = guard;
     this.#startedMs = driver.time.clock.nowMs();
     this.#intake = new KvIntake(driver, store, features);
     this.#releases = new EarlyReleases(driver, store);
     this.deferred = new DeferredRenewals(driver, store);
-    this.#urgent = this.#startMaintenance(features);
+    this.#urgent = this.#startMaintenance();
     const checkLeads = () => this.#intake.checkLeads();
     this.#expiry = new ExpiryGate({ driver, store, urgent: this.#urgent, checkLeads });
     this.#historySpan = new HistorySpan(store, driver.time.clock);
@@ -202,7 +200,7 @@ export class KvNode implements LocalNode {
     return waiting;
   }
 
-  #startMaintenance(features: FeatureGate): UrgentExpiry {
+  #startMaintenance(): UrgentExpiry {
     const { driver, store } = this;
     const { time, counters, options } = driver;
     const load = () => ({ isOnlyMember: driver.isOnlyMember, leaseCount: store.leaseCount });
@@ -213,11 +211,7 @@ export class KvNode implements LocalNode {
       clock: time.clock,
       counters,
       leadsIn: () => (driver.leads ? driver.leader.current?.term : undefined),
-      allowed: () => {
-        if (driver.skipsMaintenance) return false;
-        const level = store.auth.enabled ? AUTH_LEVEL : KV_COMMANDS_LEVEL;
-        return features.refusal(level) === undefined;
-      },
+      allowed: () => !driver.skipsMaintenance,
       propose: (command, stampMs) => this.#proposeMaintenance(command, stampMs),
       addRevision: () =>
         this.write(encodePut(this.#maintenanceSlab, scratchKey, new Uint8Array(0), 1)),

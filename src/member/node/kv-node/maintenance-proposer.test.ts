@@ -233,7 +233,7 @@ describe("compaction in MaintenanceProposer", () => {
     expect(bench.store.oldestRevision).toBe(40);
   });
 
-  it("tracks revision ages as a follower, and does not compact while members run an older version", async () => {
+  it("tracks revision ages as a follower, and does not compact while that is not allowed", async () => {
     const bench = new Bench({ historyRetentionMs: 1_000 });
     bench.term = undefined;
     bench.store.revision = 10;

@@ -18,7 +18,7 @@ export interface MaintenanceProposerSetup {
   readonly counters: Counters;
   /** Returns the current term if this node is the leader and has applied its no-op entry. */
   readonly leadsIn: () => Term | undefined;
-  /** Whether history may be compacted, which requires every member to support the command. */
+  /** Whether history may be compacted. */
   readonly allowed: () => boolean;
   readonly load?: () => ExpiryLoad;
   readonly propose: ProposeMaintenance;

@@ -8,7 +8,7 @@ import {
   type AlarmChange,
   encodeSystemCommand,
 } from "../driver/membership/system-command.ts";
-import { ALARMS_LEVEL } from "./feature-gate.ts";
+import { BASE_LEVEL } from "./feature-gate.ts";
 import type { KvNode } from "./kv-node.ts";
 
 /** Maximum number of raised alarms. Their member IDs are arbitrary, so nothing else bounds them. */
@@ -31,11 +31,10 @@ export function withAlarmChange(alarms: readonly Alarm[], change: AlarmChange): 
 /**
  * Raises or disarms an alarm for the whole cluster, and resolves once this node has applied that.
  *
- * @throws EngineError `VERSION_MISMATCH` while a member runs an older version; `INVALID_REQUEST` if
- *   too many alarms are raised; or any error of a write
+ * @throws EngineError `INVALID_REQUEST` if too many alarms are raised; or any error of a write
  */
 export async function changeAlarm(
-  { driver, features }: Pick<KvNode, "driver" | "features">,
+  { driver }: Pick<KvNode, "driver">,
   alarmChange: AlarmChange,
 ): Promise<void> {
   if (
@@ -44,9 +43,7 @@ export async function changeAlarm(
   ) {
     throw new EngineError("INVALID_REQUEST", `${alarmsMax} alarms are raised; disarm some first`);
   }
-  const refusal = features.refusal(ALARMS_LEVEL);
-  if (refusal !== undefined) throw refusal;
-  const command = encodeSystemCommand({ kind: "raiseLevel", level: ALARMS_LEVEL, alarmChange });
+  const command = encodeSystemCommand({ kind: "raiseLevel", level: BASE_LEVEL, alarmChange });
   // Like a renewal, this must get through while the disk is nearly full.
   await driver.proposeSystem(command, "renewal");
 }

@@ -102,7 +102,6 @@ export class StoreMaintenance {
   #compact(): void {
     const { store, age, time, allowed } = this.#setup;
     const revision = Math.max(store.compactionDue() ?? 0, age.retired);
-    // Only compaction checks the feature level; leases exist only if all members support them.
     if (revision <= store.oldestRevision || !allowed()) return;
     const command: CompactCommand = { kind: "compact", revision };
     this.#start(command, time.nowMs());

@@ -5,18 +5,15 @@ import {
   type ReservedPromotion,
 } from "../driver/membership/system-command.ts";
 import type { DeadlineOptions } from "../driver/request-options.ts";
-import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.ts";
 import type { KvNode } from "../kv-node/kv-node.ts";
 
 /**
  * Adds a learner under an ID that no member has had, and resolves with that ID (rule: reserved-ids).
- * While a member runs an older version, a `prompt` learner is added as an ordinary one, and a
- * `manual` one is refused.
  *
- * @throws EngineError as `Driver.changeMembership` does; `VERSION_MISMATCH`
+ * @throws EngineError as `Driver.changeMembership` does
  */
 export async function addNextMember(
-  { driver, features }: Pick<KvNode, "driver" | "features">,
+  { driver }: Pick<KvNode, "driver">,
   address: string,
   promotion: ReservedPromotion,
   options: DeadlineOptions,
@@ -24,14 +21,9 @@ export async function addNextMember(
   const { members, logId } = driver.configuration;
   const { reservations } = driver;
   const id = nodeId(Math.max(reservations.highestFormerId, ...members.map(({ id }) => id)) + 1);
-  const refusal = features.refusal(ETCD_PARITY_LEVEL);
-  if (refusal === undefined) {
-    await driver.proposeSystem(encodeSystemCommand({ kind: "reserveId", nodeId: id, promotion }));
-    if (reservations.reservedPromotionOf(id) !== promotion) {
-      throw new EngineError("CHANGE_IN_PROGRESS", `another request is adding node ${id}`);
-    }
-  } else if (promotion === "manual") {
-    throw refusal;
+  await driver.proposeSystem(encodeSystemCommand({ kind: "reserveId", nodeId: id, promotion }));
+  if (reservations.reservedPromotionOf(id) !== promotion) {
+    throw new EngineError("CHANGE_IN_PROGRESS", `another request is adding node ${id}`);
   }
   // Any other change would drop the reservation, so the version must still be the same.
   const change = { kind: "addNode", nodeId: id, address, status: "promotable" } as const;

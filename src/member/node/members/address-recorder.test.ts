@@ -12,10 +12,6 @@ let members: Member[];
 let announced: Map<number, Place>;
 let unreached: Set<string>;
 let leads: boolean;
-let refusal: EngineError | undefined;
-/** Number of calls to the feature gate. */
-let asked: number;
-let levelMax: number;
 let proposed: string[];
 /** Settles the proposal in flight. */
 let answer: { resolve(): void; reject(error: Error): void };
@@ -26,9 +22,6 @@ beforeEach(() => {
   announced = new Map();
   unreached = new Set();
   leads = true;
-  refusal = undefined;
-  asked = 0;
-  levelMax = 8;
   proposed = [];
   recorder = new AddressRecorder({
     announced: (id) => announced.get(id),
@@ -36,12 +29,6 @@ beforeEach(() => {
     members: () => members,
     instanceOf: (id) => (id === 3 ? undefined : String(id).repeat(32)),
     leads: () => leads,
-    gate: {
-      refusal: (level) => {
-        asked += 1;
-        return level > levelMax ? new EngineError("VERSION_MISMATCH", "too old") : refusal;
-      },
-    },
     propose: (command) => {
       const decoded = decodeSystemCommand(command);
       if (decoded.kind !== "placeMember") throw new Error(decoded.kind);
@@ -71,22 +58,16 @@ async function pass(ms: number): Promise<void> {
 }
 
 describe("AddressRecorder", () => {
-  it("records a profile only once all members can read it, and the address before that", async () => {
-    levelMax = 7;
+  it("records a profile together with the address", async () => {
     announced.set(1, { address: "b:1", zone: "", profile: "p" });
     await pass(1_000);
-    answer.resolve();
-    await pass(1_000);
-    expect(proposed).toEqual(["1@b:1/"]);
-    levelMax = 8;
-    await pass(1_000);
-    expect(proposed).toEqual(["1@b:1/", "1@b:1/p"]);
+    expect(proposed).toEqual(["1@b:1/p"]);
   });
 
   it("records one address change at a time and ignores members whose address is unchanged", async () => {
     announced.set(1, { address: "A:1", zone: "" });
     await pass(1_000);
-    expect([asked, proposed]).toEqual([0, []]);
+    expect(proposed).toEqual([]);
     announced.set(1, { address: "b:1", zone: "" });
     announced.set(2, { address: "a:2", zone: "west" });
     await pass(1_000);
@@ -117,16 +98,6 @@ describe("AddressRecorder", () => {
     members = members.slice(0, 1);
     announced.set(1, { address: "b:1", zone: "" });
     unreached.add("b:1");
-    await pass(300);
-    expect(proposed).toEqual(["1@b:1/"]);
-  });
-
-  it("holds back address records only while a member runs a version that does not support them", async () => {
-    announced.set(1, { address: "b:1", zone: "" });
-    refusal = new EngineError("VERSION_MISMATCH", "node 2 is older");
-    await pass(10 * 60_000);
-    expect(proposed).toEqual([]);
-    refusal = undefined;
     await pass(300);
     expect(proposed).toEqual(["1@b:1/"]);
   });

@@ -10,7 +10,6 @@ import {
   type PlaceMember,
   placeOf,
 } from "../driver/membership/system-command.ts";
-import { ETCD_PARITY_LEVEL, type FeatureGate, PLACES_LEVEL } from "../kv-node/feature-gate.ts";
 import { isSameAddress } from "./member-place.ts";
 
 export interface AddressRecorderSetup extends AnnouncedPlaces {
@@ -22,7 +21,6 @@ export interface AddressRecorderSetup extends AnnouncedPlaces {
   readonly profileOf?: (id: NodeId) => string | undefined;
   /** Whether this node is a ready leader. */
   readonly leads: () => boolean;
-  readonly gate: FeatureGate;
   /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly clock: Clock;
@@ -49,15 +47,11 @@ export class AddressRecorder {
   }
 
   tick(): void {
-    const { clock, leads, gate } = this.#setup;
+    const { clock, leads } = this.#setup;
     if (this.#inFlight || clock.nowMs() < this.#notBeforeMs || !leads()) return;
     this.#wait(checkEveryMs);
     const command = this.#next();
-    // The feature level check is cheap, so it needs no backoff. Record the address as soon as the
-    // check passes, because until then, members that moved may be able to find each other only
-    // through the leader.
-    if (command === undefined || gate.refusal(PLACES_LEVEL) !== undefined) return;
-    void this.#record(command);
+    if (command !== undefined) void this.#record(command);
   }
 
   #next(): PlaceMember | undefined {
@@ -75,13 +69,11 @@ export class AddressRecorder {
 
   /** Returns a member's new address and zone, or `undefined` if there is nothing to record. */
   #newAddressOf({ id, address, zone = "" }: Member, isAlone: boolean): Place | undefined {
-    const { announced, profileOf, gate } = this.#setup;
+    const { announced, profileOf } = this.#setup;
     const shown: Place | undefined = announced(id);
     if (shown === undefined) return undefined;
-    const recorded = profileOf?.(id);
-    // A profile that some member could not read yet must not hold back the address.
-    const isNews = shown.profile !== recorded && gate.refusal(ETCD_PARITY_LEVEL) === undefined;
-    const place = placeOf(shown.address, shown.zone, isNews ? shown.profile : recorded);
+    const isNews = shown.profile !== profileOf?.(id);
+    const place = placeOf(shown.address, shown.zone, shown.profile);
     const hasMoved = !isSameAddress(place.address, address);
     if (!hasMoved) return place.zone === zone && !isNews ? undefined : place;
     return isAlone || this.#setup.isReachedAt(id, place.address) ? place : undefined;

@@ -16,14 +16,14 @@ export type SharedLimit = keyof typeof SHARED_LIMITS;
 
 export const SHARED_LIMIT_NAMES = Object.keys(SHARED_LIMITS) as readonly SharedLimit[];
 
-/** The limits that a member announces in its handshakes. Older versions announce none. */
+/** The limits that a member announces in its handshakes. */
 export type AnnouncedLimits = Readonly<Partial<Record<SharedLimit, number>>>;
 
 const limitsKey = "x-d-engine-limits";
 
 /**
  * Encodes the limits as one header: `request_bytes_max=4194304,segment_bytes=67108864`. Leaves out
- * the default of `keys_max`, which 0.3.0 would report as a difference from its own.
+ * the default of `keys_max`, which the receiver assumes.
  */
 export function limitHeaders(limits: AnnouncedLimits = {}): CallHeaders {
   const isSent = (name: SharedLimit): boolean =>

@@ -36,7 +36,7 @@ export interface BootstrapSetup {
 
 /** The part of a handshake that is about the members' data. */
 export interface DataReports {
-  readonly introduction: Pick<Introduction, "featureLevel" | "log" | "stateHash">;
+  readonly introduction: Pick<Introduction, "log" | "stateHash">;
   readonly position: Pick<Greeting, "lastLog" | "voterList">;
   /** Takes the report of a verified peer. Returns a reason if its log conflicts with this node's. */
   heard(peer: Introduction): string | undefined;
@@ -45,6 +45,8 @@ export interface DataReports {
 /** The cluster state that this node has applied. */
 export interface BootstrapState extends InstanceDirectory {
   readonly hasData: boolean;
+  /** The recorded feature level. */
+  readonly level: number;
   isMember(id: NodeId): boolean;
   /** Returns the instance ID that a node had when it was last removed. */
   formerInstanceOf(id: NodeId): string | undefined;

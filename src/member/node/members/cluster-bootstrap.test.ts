@@ -19,6 +19,7 @@ const silent = { info: () => undefined, warn: () => undefined, error: () => unde
 
 /** A stub of the applied state that bootstrap depends on. */
 class Applied {
+  level = 1;
   hasData = false;
   lastApplied = 0 as LogIndex;
   readonly instances = new Map<number, string>();
@@ -145,6 +146,36 @@ describe("ClusterBootstrap", () => {
     };
     expect(await objection("nobody:1")).toBeUndefined();
     expect(await objection("moved:1")).toMatch(/^node 3 at moved:1 says: .* was removed/);
+  });
+
+  describe("beside a member older than 0.6.0", () => {
+    const all = membersOf({ 1: "active", 2: "active", 3: "active" }).members;
+    const advice = /node 2 runs a d-engine older than 0.6.0.* upgrade all members to 0.6.0 first/;
+    const withOldMember = (): Members => {
+      const members = new Members();
+      const { founding } = members.start(2);
+      const introduction = { ...founding.introduction, featureLevel: 11 };
+      Object.defineProperty(founding, "introduction", { value: introduction });
+      return members;
+    };
+
+    it("does not bootstrap a cluster", async () => {
+      const members = withOldMember();
+      members.start(3);
+      const { founding } = members.start(1);
+      await members.clock.advance(500);
+      expect(founding.refusal?.message).toMatch(advice);
+    });
+
+    it("does not start, unless the cluster has already left that member behind", async () => {
+      const { founding, applied } = withOldMember().start(1, { isEmpty: false });
+      await expect(founding.objection(all)).rejects.toMatchObject({
+        code: "VERSION_MISMATCH",
+        message: expect.stringMatching(advice),
+      });
+      applied.level = 12;
+      expect(await founding.objection(all)).toBeUndefined();
+    });
   });
 
   it("explains how to fix a directory created with different cluster settings", async () => {

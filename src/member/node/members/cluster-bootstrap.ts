@@ -5,6 +5,7 @@ import { sleep } from "../../../base/timing/sleep.ts";
 import type { Entry } from "../../../raft/entry.ts";
 import type { Member } from "../../../raft/membership/configuration.ts";
 import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.ts";
+import { BASE_LEVEL, FEATURE_LEVEL } from "../kv-node/feature-gate.ts";
 import {
   ASKS_AGAIN,
   JOINS_AGAIN,
@@ -23,6 +24,7 @@ import {
   type Introduction,
 } from "./introduction.ts";
 import { LoggedMembers } from "./logged-members.ts";
+import { refuseOldRelease } from "./old-release.ts";
 import { otherInitialMembers } from "./other-initial-members.ts";
 import type { PeerProof } from "./peer-proof.ts";
 import { RESCUE_ADVICE } from "./rescue-advice.ts";
@@ -221,6 +223,7 @@ export class ClusterBootstrap implements BootstrapGate {
       term,
       address,
       ...(starts.isCopy && { isCopy: true }),
+      featureLevel: FEATURE_LEVEL,
       ...this.#setup.data?.introduction,
     };
   }
@@ -270,6 +273,9 @@ export class ClusterBootstrap implements BootstrapGate {
    * a member reports that this node needs a new data directory, either because the current one is
    * outdated or because it was removed and the node ID is free to rejoin, or if this node has
    * abandoned it. Otherwise resolves to `undefined`, even if no member responds.
+   *
+   * @throws EngineError `VERSION_MISMATCH` if a member runs a release before 0.6.0. Once the cluster
+   *   has recorded the base level, such a member is only refused, and keeps no other from starting.
    */
   async objection(members: readonly Member[]): Promise<string | undefined> {
     const { greet, secret, identity, addresses = [] } = this.#setup;
@@ -285,6 +291,8 @@ export class ClusterBootstrap implements BootstrapGate {
       const isOther = others.some(({ id }) => id === from.nodeId);
       const isMember = isOther && from.clusterId === identity.clusterId;
       if (!isMember || secret?.refuse(heard.headers, from) !== undefined) return undefined;
+      const tooOld = this.#setup.applied.level < BASE_LEVEL ? refuseOldRelease(from) : undefined;
+      if (tooOld !== undefined) throw new EngineError("VERSION_MISMATCH", tooOld);
       if (this.#instanceOf(from.nodeId) === from.instanceId) this.#setup.data?.heard(from);
       if (!this.#needsNewDirectory(greeting)) return undefined;
       return `node ${from.nodeId} at ${address} says: ${reason}`;
@@ -348,6 +356,8 @@ export class ClusterBootstrap implements BootstrapGate {
       this.#sawForeignCluster = true;
       return this.#markMissing(member, reason);
     }
+    const tooOld = refuseOldRelease(from);
+    if (tooOld !== undefined) return this.#markMissing(member, tooOld);
     const says = `node ${member.id} at ${member.address} says: `;
     if (standing === "replaced" || standing === "outdated" || standing === "removed") {
       const code = standing === "removed" ? "NODE_REMOVED" : "NODE_REPLACED";

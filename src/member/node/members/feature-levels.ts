@@ -1,91 +1,110 @@
 import { EngineError, isEngineError } from "../../../base/errors.ts";
 import type { NodeId } from "../../../base/ids.ts";
+import type { Clock } from "../../../base/ports/clock.ts";
 import type { Logger } from "../../../base/ports/logger.ts";
-import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
+import type { Member, MembershipConfiguration } from "../../../raft/membership/configuration.ts";
 import { encodeSystemCommand } from "../driver/membership/system-command.ts";
-import { EXCHANGE_LEVEL, FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.ts";
-import type { LevelObjection } from "./usable-level.ts";
+import { BASE_LEVEL, FEATURE_LEVEL, type FeatureGate } from "../kv-node/feature-gate.ts";
 
 export interface FeatureLevelsSetup {
   readonly self: NodeId;
+  /** The level of this build. */
+  readonly own: number;
   /** Returns the feature level recorded in the replicated state. */
   readonly recorded: () => number;
   /** The current configuration, committed or not. */
   readonly configuration: () => MembershipConfiguration;
   /** Returns the level from a peer's last handshake, or 0 if there was none. */
   readonly announced: (id: NodeId) => number;
+  /** Whether this node is the leader and has applied its no-op entry. */
+  readonly leads: () => boolean;
   /** Proposes a command. Rejects if this node is not the leader. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
+  readonly clock: Pick<Clock, "nowMs">;
   readonly logger: Logger;
 }
 
+/** The delay after a failed proposal, whose cause, such as a full disk, tends to persist. */
+const retryMs = 5_000;
+
 /**
  * Gates new entry types on the leader (rule: feature-levels). Members announce their level in each
- * handshake. A level that all members support is written to the log before the first entry that
- * needs it, and stays in effect from then on. So neither a member that is down nor a newly started
- * leader blocks such entries later. An older build stops with an explanatory error when it reaches
+ * handshake. The highest level that all of them support is written to the log as soon as it is
+ * known, and stays in effect from then on. So neither a member that is down nor a newly started
+ * leader blocks its entries later. An older build stops with an explanatory error when it reaches
  * the level entry.
  */
 export class FeatureLevels implements FeatureGate {
-  /** @internal */
-  objection?: LevelObjection;
-  /** @internal */
-  onProcessJoined?: () => void;
   readonly #setup: FeatureLevelsSetup;
   #recording = 0;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(setup: FeatureLevelsSetup) {
     this.#setup = setup;
   }
 
   refusal(level: number): EngineError | undefined {
-    const { recorded } = this.#setup;
-    if (recorded() >= level) return undefined;
-    const objection = this.#recording < level ? this.objection?.(level) : undefined;
-    const refusal = objection ?? this.#behind(level);
+    if (this.#setup.recorded() >= level) return undefined;
+    const behind = this.#members().filter(({ id }) => this.#levelOf(id) < level);
+    if (behind.length > 0) return this.#mismatch(level, behind);
     // The level entry is queued ahead of the command that needs it, so either it is logged first or
     // neither is logged.
-    if (refusal === undefined && this.#recording < level) void this.#record(level);
-    return refusal;
+    this.record();
+    return undefined;
   }
 
-  /** Whether every member is known to run a version that reads paged directories. @internal */
-  get isUpgraded(): boolean {
-    return this.#setup.recorded() >= EXCHANGE_LEVEL || this.#behind(EXCHANGE_LEVEL) === undefined;
+  tick(): void {
+    if (this.#setup.clock.nowMs() >= this.#retryAtMs) this.record();
   }
 
-  #behind(level: number): EngineError | undefined {
-    const { self, configuration, announced } = this.#setup;
-    const { members, leaving = [] } = configuration();
-    const levelOf = (id: NodeId): number => (id === self ? FEATURE_LEVEL : announced(id));
-    const behind = [...members, ...leaving].filter(({ id }) => levelOf(id) < level);
-    if (behind.length === 0) return undefined;
-    const older = behind.filter(({ id }) => levelOf(id) > 0);
-    const name = ({ id, address }: { id: NodeId; address: string }) => `node ${id} (${address})`;
-    if (older.length > 0) {
-      return new EngineError(
-        "VERSION_MISMATCH",
-        `this operation needs feature level ${level}, which ${older.map(name).join(", ")} does ` +
-          "not support; install the leader's version there",
-      );
-    }
+  /**
+   * On the leader, proposes the highest level that all members support, unless it is recorded.
+   * Returns whether such a proposal is in flight.
+   */
+  record(): boolean {
+    const { own, recorded, leads } = this.#setup;
+    if (recorded() >= own || !leads()) return false;
+    const level = Math.min(own, ...this.#members().map(({ id }) => this.#levelOf(id)));
+    if (level > Math.max(recorded(), this.#recording)) void this.#propose(level);
+    return this.#recording > 0;
+  }
+
+  #members(): readonly Member[] {
+    const { members, leaving = [] } = this.#setup.configuration();
+    return [...members, ...leaving];
+  }
+
+  /** A member that is absent has at least the base level, or it will be refused when it returns. */
+  #levelOf(id: NodeId): number {
+    const { self, own, announced } = this.#setup;
+    return id === self ? own : Math.max(BASE_LEVEL, announced(id));
+  }
+
+  /** Clients do not retry this code. A retried write would hold up the writes that follow it. */
+  #mismatch(level: number, behind: readonly Member[]): EngineError {
+    const older = behind.filter(({ id }) => this.#setup.announced(id) > 0);
+    const names = (members: readonly Member[]): string =>
+      members.map(({ id, address }) => `node ${id} (${address})`).join(", ");
+    const why =
+      older.length > 0
+        ? `which ${names(older)} does not support; install the leader's version there`
+        : `but the leader has not heard from ${names(behind)} yet, which might not support it; ` +
+          'start the node, or run "d-engine member remove"';
     return new EngineError(
-      "CLUSTER_UNAVAILABLE",
-      `this operation needs feature level ${level}, but the leader has not heard from ` +
-        `${behind.map(name).join(", ")} yet, which might not support it; start the node, or ` +
-        'run "d-engine member remove"',
+      "VERSION_MISMATCH",
+      `this operation needs feature level ${level}, ${why}`,
     );
   }
 
-  async #record(level: number): Promise<void> {
-    const { propose, logger } = this.#setup;
+  async #propose(level: number): Promise<void> {
+    const { propose, clock, logger } = this.#setup;
     this.#recording = level;
     try {
       await propose(encodeSystemCommand({ kind: "raiseLevel", level }));
       logger.info(`the cluster now uses feature level ${level}`);
     } catch (error) {
-      // The next command that needs this level triggers another attempt.
       if (!isEngineError(error)) throw error;
+      this.#retryAtMs = clock.nowMs() + retryMs;
       logger.info(`feature level ${level} not recorded yet: ${error.message}`);
     } finally {
       this.#recording = 0;

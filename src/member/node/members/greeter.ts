@@ -41,7 +41,7 @@ function whyNot({ code, details }: { readonly code: number; readonly details: st
     case CALL_STATUS.DEADLINE_EXCEEDED:
       return "no answer";
     case CALL_STATUS.UNIMPLEMENTED:
-      return "it runs an older version that cannot report whether it is new";
+      return "it is not a d-engine member, or runs a release older than 0.6.0";
     default:
       return `${callStatusName(code)}: ${details}`;
   }

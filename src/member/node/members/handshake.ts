@@ -18,19 +18,17 @@ export interface PeerIdentity extends Partial<Place> {
   readonly instanceId: string;
   /** This build's feature level. An entry type is used only once all members support it. */
   readonly featureLevel: number;
-  /** A lower level, while a process of an older release shares the node's directory. @internal */
-  readonly usableLevel?: number;
-  /** The data directory's incarnation, which changes on each startup. Older versions omit it. */
+  /** The data directory's incarnation, which changes on each startup. */
   readonly start?: DirectoryStart | undefined;
-  /** The quota of the node's store. Older versions do not send it. */
+  /** The quota of the node's store. */
   readonly room?: MemorySize | undefined;
-  /** The settings that limit writes on the node. Older versions do not send them. */
+  /** The settings that limit writes on the node. */
   readonly limits?: AnnouncedLimits | undefined;
   /**
    * The node's applied index. Sent only if its applied state records this instance ID for the node.
    */
   readonly recordedAt?: LogIndex;
-  /** A summary of the node's log at the time of the handshake. Older versions do not send it. */
+  /** A summary of the node's log at the time of the handshake. */
   readonly log?: LogSummary;
 }
 
@@ -51,7 +49,6 @@ const outdatedKey = "x-d-engine-outdated";
 const removedByKey = "x-d-engine-removed-by";
 const recordedAtKey = "x-d-engine-recorded-at";
 const logKey = "x-d-engine-log";
-const usableLevelKey = "x-d-engine-usable-level";
 const formerKey = "x-d-engine-former-directory";
 
 /** Encodes an identity as headers, which are sent with every request and response. */
@@ -102,8 +99,7 @@ export function readIdentity(headers: ReceivedHeaders): ReadIdentity {
   const who = { clusterId, nodeId: nodeId(id), instanceId, featureLevel, start };
   const log = parseSummary(headers.get(logKey)[0]);
   const known = { ...who, ...readPlace(headers), ...readLimits(headers), ...(log && { log }) };
-  const usableLevel = readIndex(headers, usableLevelKey);
-  const identity = { ...known, ...(room && { room }), ...(usableLevel && { usableLevel }) };
+  const identity = { ...known, ...(room && { room }) };
   const recordedAt = readIndex(headers, recordedAtKey);
   return { kind: "identity", identity: recordedAt ? { ...identity, recordedAt } : identity };
 }
@@ -134,15 +130,6 @@ export function recordedHeaders(
 ): CallHeaders {
   if (directory.instanceOf(id) !== instanceId) return own;
   return { ...own, [recordedAtKey]: String(directory.lastApplied) };
-}
-
-/** Adds the level that this node's directory can use, if that is below the level of its build. */
-export function usableLevelHeaders(
-  own: CallHeaders,
-  { featureLevel }: PeerIdentity,
-  usableLevel = featureLevel,
-): CallHeaders {
-  return usableLevel < featureLevel ? { ...own, [usableLevelKey]: String(usableLevel) } : own;
 }
 
 /** Adds a summary of this node's log, if there is one. */
@@ -302,7 +289,7 @@ function formatCapacity({ heapBytes, totalBytes }: MemorySize): string {
   return `${heapBytes}-${totalBytes}`;
 }
 
-/** Parses a memory capacity. Returns `undefined` if invalid or absent, as from older versions. */
+/** Parses a memory capacity. Returns `undefined` if invalid or absent. */
 function parseCapacity(text: unknown): MemorySize | undefined {
   const match = /^([1-9]\d{0,15})-([1-9]\d{0,15})$/.exec(String(text));
   const [heapBytes, totalBytes] = [Number(match?.[1]), Number(match?.[2])];

@@ -1,7 +1,6 @@
 import type { LogIndex, NodeId } from "../../../base/ids.ts";
 import type { MembershipConfiguration } from "../../../raft/membership/configuration.ts";
 import type { Alarm, ExpectedMember, Place } from "../driver/membership/system-command.ts";
-import { ETCD_PARITY_LEVEL } from "../kv-node/feature-gate.ts";
 import { MemberReservations } from "./member-reservations.ts";
 
 /** The data directory that a node had when it was removed from the cluster. */
@@ -11,6 +10,9 @@ export interface Removal {
   /** Index of the entry that removed the node. */
   readonly index: LogIndex;
 }
+
+/** Removals that were logged below this level retired no ID, and a replay must give the same state. */
+export const RETIRED_IDS_LEVEL = 8;
 
 /** Maximum number of removals to remember. Beyond it, the oldest is forgotten. */
 export const REMOVALS_MAX = 256;
@@ -97,8 +99,7 @@ export class InstanceRegistry {
   configured(configuration: MembershipConfiguration): void {
     const { logId, members, outgoingVoters = [] } = configuration;
     const current = new Set([...members.map(({ id }) => id), ...outgoingVoters]);
-    // Below this level, a member may be unable to read the snapshot record of a retired ID.
-    if (this.#level >= ETCD_PARITY_LEVEL) {
+    if (this.#level >= RETIRED_IDS_LEVEL) {
       for (const id of this.#members ?? []) if (!current.has(id)) this.reservations.retire(id);
     }
     this.reservations.configured(configuration);

@@ -24,11 +24,8 @@ export interface Introduction {
   readonly address?: string | undefined;
   /** Whether the node knows that its directory is a copy, and is recovering from that. */
   readonly isCopy?: boolean | undefined;
-  /**
-   * Sent as the format of the state hash. Older nodes omit it, always or until their first check.
-   */
+  /** Sent as the format of the state hash. A node that is about to join omits it. */
   readonly featureLevel?: number | undefined;
-  /** Older nodes send no summary. */
   readonly log?: LogSummary | undefined;
   /** The result of the node's latest state check. */
   readonly stateHash?: StateHash | undefined;
@@ -65,11 +62,11 @@ export interface Greeting {
   readonly mustJoin: boolean;
   /** The responder's applied index. The response with the highest index is the most reliable. */
   readonly lastApplied: LogIndex;
-  /** Whether the responder's log has any entry. Older nodes do not say. */
+  /** Whether the responder's log has any entry. */
   readonly hasEntries?: boolean;
   /** The `host:port` of the responder's leader, if any. */
   readonly leaderAddress?: string | undefined;
-  /** The responder's last entry. Older nodes do not say. */
+  /** The responder's last entry. */
   readonly lastLog?: LogId | undefined;
   /** The responder's latest configuration, committed or not. */
   readonly voterList?: VoterList | undefined;

@@ -6,7 +6,6 @@ import type { Driver } from "../driver/driver.ts";
 import type { DriverSetup } from "../driver/driver-setup.ts";
 import type { BootstrapGate, WaitingNode } from "../driver/membership/bootstrap-gate.ts";
 import type { RaiseLevel } from "../driver/membership/system-command.ts";
-import { FEATURE_LEVEL } from "../kv-node/feature-gate.ts";
 import type { DataIntegrity } from "../kv-node/local-node.ts";
 import { CopyRecovery, type RecoveringNode, voterListOf } from "./copy-recovery.ts";
 import { DataChecks } from "./divergence/data-checks.ts";
@@ -135,8 +134,8 @@ export class MemberIntegrity<Result> implements DataIntegrity {
   }
 
   /** The fields that this node adds to its side of a bootstrap handshake. */
-  get introduction(): Pick<Introduction, "featureLevel" | "log" | "stateHash"> {
-    return { featureLevel: FEATURE_LEVEL, log: this.summary, stateHash: this.checks.latest };
+  get introduction(): Pick<Introduction, "log" | "stateHash"> {
+    return { log: this.summary, stateHash: this.checks.latest };
   }
 
   /** The fields that this node adds to a handshake response. */

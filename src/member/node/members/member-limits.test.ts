@@ -25,13 +25,6 @@ function viewOf(peers: Record<number, AnnouncedLimits | undefined>) {
 }
 
 describe("MemberLimits", () => {
-  it("applies the default keys_max of 0.3.0 without reporting a difference", () => {
-    const { limits } = viewOf({ 2: { ...own, keysMax: 16_000_000 } });
-    expect(limits.lower).toEqual({ keysMax: { value: 16_000_000, setBy: 2 } });
-    expect(limits.differences).toEqual([]);
-    expect(viewOf({ 2: { ...own, keysMax: 3 } }).limits.differences).toHaveLength(1);
-  });
-
   it("takes each limit from the member with the smallest value", () => {
     const { limits } = viewOf({
       2: { ...own, segmentBytes: MiB, valueBytesMax: 2 * MiB },

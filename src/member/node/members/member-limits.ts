@@ -1,6 +1,5 @@
 import type { NodeId } from "../../../base/ids.ts";
 import type { Logger } from "../../../base/ports/logger.ts";
-import { KV_LIMITS_DEFAULTS } from "../../../store/kv/limits.ts";
 import { type CommandLimit, commandBytesWithin } from "../driver/writes/command-size.ts";
 import {
   type AnnouncedLimits,
@@ -95,9 +94,6 @@ function smallest(all: readonly Announcement[], read: (limits: AnnouncedLimits) 
     .reduce((least, next) => (next.value < least.value ? next : least));
 }
 
-/** The defaults of `keys_max` in 0.3.0 and today, which differ during every rolling upgrade. */
-const keysDefaults = new Set([16_000_000, KV_LIMITS_DEFAULTS.keysMax]);
-
 function differenceIn(name: SharedLimit, all: readonly Announcement[]): string[] {
   const idsByValue = new Map<number, NodeId[]>();
   for (const { id, limits } of [...all].sort((a, b) => a.id - b.id)) {
@@ -105,8 +101,6 @@ function differenceIn(name: SharedLimit, all: readonly Announcement[]): string[]
     if (value !== undefined) idsByValue.set(value, [...(idsByValue.get(value) ?? []), id]);
   }
   if (idsByValue.size < 2) return [];
-  if (name === "keysMax" && [...idsByValue.keys()].every((value) => keysDefaults.has(value)))
-    return [];
   const values = [...idsByValue]
     .sort(([a], [b]) => a - b)
     .map(([value, ids]) => `${value} on ${ids.length > 1 ? "nodes" : "node"} ${ids.join(", ")}`);

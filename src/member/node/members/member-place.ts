@@ -21,7 +21,7 @@ export function placeHeaders({ address, zone, profile }: Partial<Place>): CallHe
   };
 }
 
-/** Parses the address and zone, ignoring malformed or missing values. Older versions send none. */
+/** Parses the address and zone, ignoring malformed or missing values. */
 export function readPlace(headers: ReceivedHeaders): Partial<Place> {
   const address = hostPortOf(headers.get(addressKey)[0]);
   if (address === undefined) return {};

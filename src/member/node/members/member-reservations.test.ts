@@ -4,7 +4,8 @@ import type { MembershipConfiguration } from "../../../raft/membership/configura
 import { KvStateMachine } from "../../../store/kv/kv-state-machine.ts";
 import { promotionOf } from "../driver/membership/reserved-ids.ts";
 import { encodeSystemCommand, type SystemCommand } from "../driver/membership/system-command.ts";
-import { ALARMS_LEVEL, ETCD_PARITY_LEVEL, EXPECTED_MEMBER_LEVEL } from "../kv-node/feature-gate.ts";
+import { BASE_LEVEL } from "../kv-node/feature-gate.ts";
+import { RETIRED_IDS_LEVEL } from "./instance-registry.ts";
 import { SystemStateMachine } from "./system-state-machine.ts";
 
 type Machine = SystemStateMachine<unknown>;
@@ -32,7 +33,7 @@ function configure(machine: Machine, voters: number[], learners: number[] = []):
   machine.configured(configuration(machine.lastApplied, voters, learners));
 }
 
-function start(level = ETCD_PARITY_LEVEL): Machine {
+function start(level = RETIRED_IDS_LEVEL): Machine {
   const machine = new SystemStateMachine(new KvStateMachine(), configuration(0, [1, 2, 3], []));
   apply(machine, { kind: "raiseLevel", level });
   return machine;
@@ -72,8 +73,8 @@ describe("reserved node IDs", () => {
   });
 
   it.each([
-    { level: ETCD_PARITY_LEVEL, highest: 3 },
-    { level: ETCD_PARITY_LEVEL - 1, highest: 0 },
+    { level: RETIRED_IDS_LEVEL, highest: 3 },
+    { level: RETIRED_IDS_LEVEL - 1, highest: 0 },
   ])("include a removed member only if all can read that: level $level", ({ level, highest }) => {
     const machine = start(level);
     configure(machine, [1, 2]);
@@ -85,7 +86,7 @@ describe("the record of a replaced voter", () => {
   const member = { nodeId: 3 as NodeId, address: "a:3" };
 
   it("survives snapshots before and after the removal, and ends when the node is added again", () => {
-    const machine = start(EXPECTED_MEMBER_LEVEL);
+    const machine = start(BASE_LEVEL);
     apply(machine, { kind: "expectMember", member });
     const before = restored(machine);
     before.configured(configuration(0, [1, 2, 3], []));
@@ -99,7 +100,7 @@ describe("the record of a replaced voter", () => {
   });
 
   it("can be withdrawn", () => {
-    const machine = start(EXPECTED_MEMBER_LEVEL);
+    const machine = start(BASE_LEVEL);
     apply(machine, { kind: "expectMember", member });
     apply(machine, { kind: "expectMember", member: undefined });
     expect(restored(machine).expectedMember).toBeUndefined();
@@ -108,7 +109,7 @@ describe("the record of a replaced voter", () => {
 
 describe("the alarms that operators raise", () => {
   it("survive a snapshot, in whatever order they were raised", () => {
-    const machine = start(ALARMS_LEVEL);
+    const machine = start(BASE_LEVEL);
     const alarms = [
       { member: 0n, type: "NOSPACE" },
       { member: 2n ** 64n - 2n, type: "NOSPACE" },
@@ -117,7 +118,7 @@ describe("the alarms that operators raise", () => {
     ] as const;
     for (const alarm of [...alarms].reverse()) {
       const alarmChange = { ...alarm, isRaised: true };
-      apply(machine, { kind: "raiseLevel", level: ALARMS_LEVEL, alarmChange });
+      apply(machine, { kind: "raiseLevel", level: BASE_LEVEL, alarmChange });
     }
     expect(restored(machine).alarms).toEqual(alarms);
   });

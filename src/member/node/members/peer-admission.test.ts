@@ -29,7 +29,7 @@ function node(id: NodeId, options: Partial<PeerAdmissionOptions> = {}): PeerAdmi
       clusterId: "c".repeat(32),
       nodeId: id,
       instanceId: String(id).repeat(32),
-      featureLevel: 3,
+      featureLevel: 12,
     },
     directory: {
       lastApplied: 20 as LogIndex,
@@ -60,8 +60,17 @@ describe("PeerAdmission", () => {
     const { identity } = node(two);
     expect(admission.admitCaller(said(node(two)))).toEqual({ peer: identity });
     expect(admission.admitAnswerer(said(node(two)), two, "b:1")).toEqual({ peer: identity });
-    expect(admission.featureLevelOf(two)).toBe(3);
+    expect(admission.featureLevelOf(two)).toBe(12);
     expect(contacts).toEqual([identity, identity]);
+  });
+
+  it("refuses a member older than 0.6.0, whichever side calls", () => {
+    const admission = node(one);
+    const old = said(node(two), { "x-d-engine-feature-level": "11" });
+    const refused = { reason: expect.stringMatching(/^node 2 .* upgrade all members to 0.6.0/) };
+    expect(admission.admitCaller(old)).toEqual(refused);
+    expect(admission.admitAnswerer(old, two, "b:1")).toEqual(refused);
+    expect(contacts).toEqual([]);
   });
 
   it("refuses a response from the wrong node and names the address", () => {
@@ -96,7 +105,7 @@ describe("PeerAdmission", () => {
     for (let id = 3; id < 2_000; id++) {
       admission.admitCaller(said(node(two), { "x-d-engine-node-id": String(id) }));
     }
-    expect([2, 3, 1_999].map((id) => admission.featureLevelOf(nodeId(id)))).toEqual([3, 0, 3]);
+    expect([2, 3, 1_999].map((id) => admission.featureLevelOf(nodeId(id)))).toEqual([12, 0, 12]);
   });
 
   it("logs a refusal only once, until the reason changes or the peer is admitted", () => {

@@ -23,10 +23,10 @@ import {
   refusePeer,
   removalHeaders,
   removedReason,
-  usableLevelHeaders,
 } from "./handshake.ts";
 import type { IncarnationTracker } from "./incarnation-tracker.ts";
 import type { MemberGuard } from "./member-guard.ts";
+import { refuseOldRelease } from "./old-release.ts";
 import type { PeerProof } from "./peer-proof.ts";
 import { PeerWarnings } from "./peer-warnings.ts";
 
@@ -62,8 +62,6 @@ export interface PeerAdmissionOptions {
   readonly starts?: IncarnationTracker | undefined;
   /** Compares the logs of the two sides. */
   readonly logs?: LogComparison | undefined;
-  /** Returns the feature level that all processes of this node's directory support. @internal */
-  readonly usableLevel?: (() => number) | undefined;
   /** Reconnects to a member. The process that responds at its address is taken to be the member. */
   readonly reconnect?: ((peer: NodeId) => void) | undefined;
   /** Called with the address that a member announces when it calls this node. */
@@ -107,20 +105,15 @@ export class PeerAdmission {
 
   /** Returns this node's identity headers for a call to `called`, or for a response. */
   ownHeaders(called?: NodeId): CallHeaders {
-    const { directory, logs, usableLevel } = this.#options;
+    const { directory, logs } = this.#options;
     const recorded = recordedHeaders(this.#ownHeaders, this.identity, directory);
-    const own = usableLevelHeaders(
-      logHeaders(recorded, logs?.summary),
-      this.identity,
-      usableLevel?.(),
-    );
+    const own = logHeaders(recorded, logs?.summary);
     return called === undefined ? own : formerHeaders(own, called, directory);
   }
 
-  /** Returns the usable feature level from the peer's last handshake, or 0 if there was none. */
+  /** Returns the feature level from the peer's last handshake, or 0 if there was none. */
   featureLevelOf(peer: NodeId): number {
-    const identity = this.#peers.get(peer);
-    return identity?.usableLevel ?? identity?.featureLevel ?? 0;
+    return this.#peers.get(peer)?.featureLevel ?? 0;
   }
 
   /** Returns the memory capacity from the peer's last handshake, if any. */
@@ -207,6 +200,7 @@ export class PeerAdmission {
     const reason =
       secret?.refuse(headers, peer) ??
       refusePeer(this.identity, peer, directory) ??
+      refuseOldRelease(peer) ??
       (isCaller ? this.#refuseUnrecorded(peer) : undefined) ??
       this.#options.logs?.heard(peer);
     if (reason !== undefined) return this.#refuse(peer.nodeId, reason);

@@ -98,7 +98,7 @@ describe("QuotaSync", () => {
 describe("the memory capacity that members announce", () => {
   const peer: PeerIdentity = {
     ...{ clusterId: "c".repeat(32), nodeId: nodeId(2), instanceId: "2".repeat(32) },
-    featureLevel: 3,
+    featureLevel: 12,
   };
 
   it("round-trips in the identity headers and is optional", () => {

@@ -11,7 +11,7 @@ export interface QuotaSyncSetup {
   readonly store: KvStateMachine;
   /** The current configuration. */
   readonly configuration: () => MembershipConfiguration;
-  /** Returns a member's last announced capacity, if any. Older versions announce none. */
+  /** Returns a member's last announced capacity, if any. */
   readonly announced: (id: NodeId) => MemorySize | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -21,8 +21,8 @@ const checkEveryMs = 500;
 
 /**
  * Sets the store's quota to the smallest of any member, since every member must apply what the
- * leader admits. Members before 0.4.0 announce a quota that is derived from their memory. Every
- * member warns when it nears the quota or the end of its disk, as any of them may become the leader.
+ * leader admits. Every member warns when it nears the quota or the end of its disk, as any
+ * of them may become the leader.
  */
 export class QuotaSync {
   readonly #setup: QuotaSyncSetup;

@@ -16,8 +16,6 @@ interface Arranged {
   readonly refuse?: EngineError;
   /** The node that an earlier leader has recorded as expected back. */
   readonly expected?: number;
-  /** Whether a member runs a version that cannot read that record. */
-  readonly hasOldMember?: boolean;
   readonly leaderReady?: boolean;
   /** How long the leader has been observing its peers. */
   readonly witnessedMs?: number;
@@ -69,9 +67,6 @@ function leaderOf({ voters, ready = [], silent, replaceAfterMs = 5_000, ...more 
         .map(({ id }): NodeId => id),
     change,
     recorded: () => recorded,
-    features: {
-      refusal: () => (more.hasOldMember ? new EngineError("VERSION_MISMATCH", "old") : undefined),
-    },
     propose: async (bytes) => {
       const command = decodeSystemCommand(bytes);
       if (command.kind === "expectMember") recorded = command.member;
@@ -180,22 +175,5 @@ describe("SilentVoters", () => {
     for (let look = 0; look < 3; look++) await leader.look();
     expect(leader.records).toEqual([undefined]);
     expect(leader.lines).toEqual([`cannot add the replaced node 3 again: ${refuse.message}`]);
-  });
-
-  it("replaces a voter without a record beside an older version, and says what to check", async () => {
-    const leader = leaderOf({
-      voters: [1, 2, 3],
-      ready: [4],
-      silent: { 3: 5_000 },
-      hasOldMember: true,
-    });
-    await leader.look();
-    expect(leader.changes.map(({ kind }) => kind)).toEqual([
-      "removeNode",
-      "promoteLearner",
-      "addNode",
-    ]);
-    expect(leader.records).toEqual([]);
-    expect(leader.lines).toEqual([expect.stringContaining('"d-engine member replace 3 n:3"')]);
   });
 });

@@ -6,7 +6,6 @@ import type { MembershipChange } from "../../../raft/entry.ts";
 import type { Member } from "../../../raft/membership/configuration.ts";
 import type { RaftStatus } from "../../../raft/status.ts";
 import { type ExpectedMember, encodeSystemCommand } from "../driver/membership/system-command.ts";
-import { EXPECTED_MEMBER_LEVEL, type FeatureGate } from "../kv-node/feature-gate.ts";
 import type { FailureDetector } from "./failure-detector.ts";
 
 export interface SilentVotersSetup {
@@ -21,7 +20,6 @@ export interface SilentVotersSetup {
   readonly change: (change: MembershipChange) => Promise<unknown>;
   /** Returns the voter that is being replaced, according to the applied state. */
   readonly recorded: () => ExpectedMember | undefined;
-  readonly features: FeatureGate;
   /** Proposes a system command, and resolves once it is applied. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   readonly clock: Clock;
@@ -51,8 +49,6 @@ export class SilentVoters {
   #isBusy = false;
   #refusal = "";
   #successorChecks = 0;
-  /** Stands in for the record while a member may not support it. Lost with the leadership. */
-  #unrecorded: ExpectedMember | undefined;
 
   constructor(setup: SilentVotersSetup) {
     this.#setup = setup;
@@ -60,16 +56,14 @@ export class SilentVoters {
 
   tick(): void {
     const { replaceAfterMs, recorded, clock } = this.#setup;
-    const expected = recorded() ?? this.#unrecorded;
+    const expected = recorded();
     if (replaceAfterMs === 0 && expected === undefined) return;
     const nowMs = clock.nowMs();
     if (this.#isBusy || nowMs - this.#checkedMs < checkEveryMs) return;
     this.#checkedMs = nowMs;
     const status = this.#setup.status();
-    if (!status.leaderReady) {
-      this.#unrecorded = undefined;
-      this.#successorChecks = 0;
-    } else if (!status.changeOutstanding) void this.#work(() => this.#advance(status, expected));
+    if (!status.leaderReady) this.#successorChecks = 0;
+    else if (!status.changeOutstanding) void this.#work(() => this.#advance(status, expected));
   }
 
   async #advance(status: RaftStatus, expected: ExpectedMember | undefined): Promise<void> {
@@ -77,7 +71,6 @@ export class SilentVoters {
     if (expected !== undefined && !members.some(({ id }) => id === expected.nodeId)) {
       return await this.#finish(expected);
     }
-    this.#unrecorded = undefined;
     const silent = this.#longestSilent(status);
     const [successor] = this.#setup.readyLearners();
     if (silent !== undefined && successor !== undefined) await this.#replace(silent, successor);
@@ -98,20 +91,13 @@ export class SilentVoters {
   }
 
   async #replace({ id: nodeId, address }: Member, successor: NodeId): Promise<void> {
-    const { change, features, logger, replaceAfterMs } = this.#setup;
+    const { change, logger, replaceAfterMs } = this.#setup;
     const expected = { nodeId, address };
-    const refusal = features.refusal(EXPECTED_MEMBER_LEVEL);
-    if (refusal === undefined) await this.#record(expected);
+    await this.#record(expected);
     await change({ kind: "removeNode", nodeId });
-    const replaced = `node ${nodeId} was silent for ${replaceAfterMs} ms (replace_after_ms): node ${successor} votes in its place`;
-    if (refusal === undefined) logger.warn(replaced);
-    else {
-      this.#unrecorded = expected;
-      logger.warn(
-        `${replaced}; a member may run an older version, so only this leader expects node ` +
-          `${nodeId} back: if it is not listed as a learner soon, run "d-engine member replace ${nodeId} ${address}"`,
-      );
-    }
+    logger.warn(
+      `node ${nodeId} was silent for ${replaceAfterMs} ms (replace_after_ms): node ${successor} votes in its place`,
+    );
     await this.#finish(expected);
   }
 
@@ -135,7 +121,6 @@ export class SilentVoters {
       await this.#record(undefined);
       logger.warn(`cannot add the replaced node ${nodeId} again: ${error.message}`);
     }
-    this.#unrecorded = undefined;
     this.#successorChecks = 0;
   }
 

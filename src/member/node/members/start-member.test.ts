@@ -114,7 +114,7 @@ describe("startMember", () => {
     });
   });
 
-  it("records the node's new address once all members support address records", async () => {
+  it("records the node's new address", async () => {
     const clock = new VirtualClock();
     const network = new VirtualNetwork(clock);
     const place = { address: "elsewhere:1", zone: "west" };
@@ -122,11 +122,6 @@ describe("startMember", () => {
     const follower = await start(two, clock, network);
     await clock.advanceUntil(() => leader.driver.status().leaderReady);
     const shown = () => follower.driver.status().configuration.members[0];
-    const own = follower.peers.admission.ownHeaders();
-    leader.peers.admission.admitCaller(received({ ...own, "x-d-engine-feature-level": "4" }));
-    await clock.advance(10_000);
-    expect(shown()).toMatchObject({ address: "1:1" });
-    leader.peers.admission.admitCaller(received(own));
     expect(await clock.advanceUntil(() => shown()?.address === place.address)).toBe(true);
     expect(shown()).toMatchObject(place);
     expect(follower.driver.leaderHint()).toEqual({ leaderId: one, address: place.address });

@@ -31,7 +31,6 @@ import { RESCUE_ADVICE } from "./rescue-advice.ts";
 import { SilentVoters } from "./silent-voters.ts";
 import { Succession } from "./succession.ts";
 import { SystemStateMachine } from "./system-state-machine.ts";
-import { type LevelObjection, UsableLevel } from "./usable-level.ts";
 
 /** A transport that verifies the identity of each peer. */
 export interface PeerWay extends Transport {
@@ -45,7 +44,7 @@ export interface PeerWay extends Transport {
 /** The identity checks that `connect` needs to build a transport. */
 export type PeerWayParts = Pick<
   PeerAdmissionOptions,
-  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs" | "logs" | "usableLevel"
+  "identity" | "directory" | "onContact" | "starts" | "guard" | "nowMs" | "logs"
 >;
 
 export interface MemberSetup<Result, Way extends PeerWay>
@@ -80,8 +79,6 @@ export interface MemberSetup<Result, Way extends PeerWay>
   readonly foundWithout?: readonly NodeId[] | undefined;
   /** Milliseconds of silence after which a member is replaced. @defaultValue 0 (never) */
   readonly replaceAfterMs?: number | undefined;
-  /** @internal */
-  readonly levelObjection?: LevelObjection | undefined;
 }
 
 /** A running cluster member: its driver and what it knows about its peers. */
@@ -116,7 +113,6 @@ export async function startMember<Result, Way extends PeerWay>(
   const stateMachine = new SystemStateMachine(setup.stateMachine, bootstrap);
   // Peers may connect before the registrar exists.
   let registrar: InstanceRegistrar | undefined;
-  let levels: FeatureLevels | undefined;
   let reviewLimits: (() => void) | undefined;
   const starts = new IncarnationTracker(storage.starts);
   const directories = new MemberDirectories(stateMachine);
@@ -129,13 +125,11 @@ export async function startMember<Result, Way extends PeerWay>(
     data: integrity,
     isBeingAdded: (id) => directories.isBeingAdded(id),
   });
-  const usable = new UsableLevel(setup.levelObjection, () => stateMachine.level, setup.clock);
   const peers = setup.connect({
     identity: identityOf(setup, starts),
     starts,
     guard,
     logs: integrity,
-    usableLevel: () => usable.current,
     nowMs: () => setup.clock.nowMs(),
     directory: directories,
     onContact: (peer) => {
@@ -167,25 +161,24 @@ export async function startMember<Result, Way extends PeerWay>(
       peers.reconnect?.(peer);
     },
     onLeaderSilence: () => search?.begin(),
-    mayConvert: () => mayConvert(setup, () => levels),
   });
   integrity?.start(driver);
   if (guard !== undefined) startGuard(guard, driver, setup.raftOptions.electionTimeoutMs);
   const witnessed = new FailureDetector({ ...setup, self: nodeId, leader: driver.leader });
   driver.ticks.subscribe(() => witnessed.tick());
   const instances = registrarOf(setup, stateMachine, witnessed, { driver, peers });
-  const features = featuresOf(setup, stateMachine, usable, { driver, peers });
-  replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding, features });
+  const features = featuresOf(setup, stateMachine, { driver, peers });
+  replaceSilentVoters(setup, stateMachine, witnessed, { driver, founding });
   warnWithoutLeader(setup, stateMachine, driver);
   logAlarms(driver, setup.logger);
-  [registrar, levels] = [instances, features];
+  registrar = instances;
   reviewLimits = followLimits(limits, driver);
   if (founding !== undefined) followBootstrap(founding, { driver, instances, peers });
   void driver.closed.then(() => {
     instances.close();
     search?.close();
   });
-  recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances, gate: features });
+  recordAddresses(setup, stateMachine, { ...announcedPlaces, driver, instances });
   const profileOf = profilesOf(announcedPlaces, stateMachine);
   return { driver, peers, instances, features, limits, founding, search, integrity, profileOf };
 }
@@ -207,16 +200,6 @@ function announcedPlacesOf<Result, Way extends PeerWay>(
     announced: (id) => (id === storage.identity.nodeId ? place : peers.admission.placeOf(id)),
     isReachedAt: (id, address) => peers.isReachedAt?.(id, address) ?? true,
   };
-}
-
-/** A member keeps its old format until the last one is upgraded, so that a deploy can be undone. */
-async function mayConvert<Result, Way extends PeerWay>(
-  setup: MemberSetup<Result, Way>,
-  levels: () => FeatureLevels | undefined,
-): Promise<boolean> {
-  // The driver's first tick comes before the rest of the member exists.
-  await new Promise<void>((resolve) => setup.clock.defer(resolve));
-  return levels()?.isUpgraded === true && ((await setup.mayConvert?.()) ?? true);
 }
 
 /** Election timeouts without a leader before the warning. Even an unlucky election takes fewer. */
@@ -260,26 +243,24 @@ function registrarOf<Result, Way extends PeerWay>(
 }
 
 function featuresOf<Result, Way extends PeerWay>(
-  { logger = silentLogger, levelObjection }: MemberSetup<Result, Way>,
+  { clock, logger = silentLogger }: MemberSetup<Result, Way>,
   records: SystemStateMachine<Result>,
-  usable: UsableLevel,
   { driver, peers }: Pick<Member<Result, Way>, "driver" | "peers">,
 ): FeatureLevels {
-  const self = driver.identity.nodeId;
-  usable.onChange = () => {
-    for (const { id } of driver.configuration.members) if (id !== self) peers.reconnect?.(id);
-  };
-  driver.ticks.subscribe(() => usable.tick());
   const levels = new FeatureLevels({
-    self,
+    self: driver.identity.nodeId,
+    own: FEATURE_LEVEL,
     recorded: () => records.level,
     configuration: () => driver.status().configuration,
     announced: (id) => peers.admission.featureLevelOf(id),
+    leads: () => driver.leads,
     propose: (command) => driver.proposeSystem(command),
+    clock,
     logger,
   });
-  if (levelObjection !== undefined) levels.objection = levelObjection;
-  levels.onProcessJoined = () => usable.review();
+  // A command that only reads must leave the directory as it was.
+  if (!driver.skipsMaintenance) driver.ticks.subscribe(() => levels.tick());
+  driver.beforeMembershipChange = () => levels.record();
   return levels;
 }
 
@@ -374,7 +355,7 @@ function replaceSilentVoters<Result, Way extends PeerWay>(
   { replaceAfterMs = 0, clock, logger = silentLogger }: MemberSetup<Result, Way>,
   records: SystemStateMachine<Result>,
   witnessed: FailureDetector,
-  { driver, founding, features }: Pick<Member<Result, Way>, "driver" | "founding" | "features">,
+  { driver, founding }: Pick<Member<Result, Way>, "driver" | "founding">,
 ): void {
   const voters = new SilentVoters({
     self: driver.identity.nodeId,
@@ -384,7 +365,6 @@ function replaceSilentVoters<Result, Way extends PeerWay>(
     readyLearners: () => driver.readyLearners,
     change: (change) => driver.changeMembership(change),
     recorded: () => records.expectedMember,
-    features,
     propose: (command) => driver.proposeSystem(command),
     clock,
     logger,
@@ -404,7 +384,7 @@ function recordAddresses<Result, Way extends PeerWay>(
     driver,
     instances,
     ...known
-  }: AnnouncedPlaces & Pick<Member<Result, Way>, "driver" | "instances"> & { gate: FeatureLevels },
+  }: AnnouncedPlaces & Pick<Member<Result, Way>, "driver" | "instances">,
 ): void {
   const self = driver.identity.nodeId;
   const recorder = new AddressRecorder({

@@ -41,7 +41,6 @@ import { readSnapshotHead } from "../../backup/format/snapshot-head.ts";
 import { restoredPieces } from "../../backup/restore/restore-backup.ts";
 import { provisionalRevision, restoredRevision } from "../../backup/restore/restored-revision.ts";
 import { storeAsCheckpoint } from "../../node/driver/checkpoints/store-as-checkpoint.ts";
-import { RESTORED_CLUSTER_LEVEL } from "../../node/kv-node/feature-gate.ts";
 import { levelRecords } from "../../node/members/system-records.ts";
 import { SystemStateMachine } from "../../node/members/system-state-machine.ts";
 import {
@@ -217,8 +216,8 @@ export function restoredStart(given: NodeIdentity, revision: number) {
     ...given,
     origin: { ...origin, firstRevision: raised, ...(!isAlone && { provisionalRevision: raised }) },
   };
-  // With the level already recorded, the leader need not wait to hear from every member.
-  const system = isAlone ? [] : levelRecords(RESTORED_CLUSTER_LEVEL);
+  // Every member must restore the same state, whichever release does it, so this level is fixed.
+  const system = isAlone ? [] : levelRecords(10);
   return { identity, revision: raised, system };
 }
 

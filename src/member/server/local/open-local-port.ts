@@ -45,7 +45,6 @@ export async function openLocalPort(
     system,
     control,
     onConnection: () => {
-      node.features.onProcessJoined?.();
       // Lease lists from version 0.2.0 do not record which directory they came from, so we must see
       // their owners while they are alive.
       if (monitor?.guestConnected()) guests.look();

@@ -23,7 +23,7 @@ const identityOf = (id: NodeId): PeerIdentity => ({
   clusterId: "c".repeat(32),
   nodeId: id,
   instanceId: String(id).repeat(32),
-  featureLevel: 1,
+  featureLevel: 12,
 });
 const two = identityOf(nodeId(2));
 const said = received(identityHeaders(two));

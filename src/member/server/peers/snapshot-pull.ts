@@ -16,6 +16,7 @@ import {
   readIdentity,
   refusePeer,
 } from "../../node/members/handshake.ts";
+import { refuseOldRelease } from "../../node/members/old-release.ts";
 import type { PeerProof } from "../../node/members/peer-proof.ts";
 import type { Dial } from "../wire/dial.ts";
 import { PEER_PATHS } from "../wire/peer-methods.ts";
@@ -150,7 +151,9 @@ function refuseAnswer(
   const read = readIdentity(headers);
   if (read.kind === "malformed") return read.reason;
   return (
-    secret?.refuse(headers, read.identity) ?? refusePeer(identity, read.identity, NO_INSTANCES)
+    secret?.refuse(headers, read.identity) ??
+    refusePeer(identity, read.identity, NO_INSTANCES) ??
+    refuseOldRelease(read.identity)
   );
 }
 

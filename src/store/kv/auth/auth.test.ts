@@ -317,12 +317,11 @@ describe("user and role management", () => {
 describe("user and role management under etcd's rules", () => {
   const etcd = true;
 
-  it("allows arbitrary names, provided that all members support the etcd API", () => {
+  it("allows arbitrary names", () => {
     const machine = new KvStateMachine();
     const user = "system:node/a b";
     expect(codeOf(applyNext(machine, change("addUser", { user })))).toBe("INVALID_REQUEST");
     const command = change("addUser", { user, etcd });
-    expect(machine.demandsOf(command).etcd).toBe(true);
     expect(codeOf(applyNext(machine, command))).toBeUndefined();
     expect(restored(recordsOf(machine), 1).auth.users.has(user)).toBe(true);
     for (const bad of ["", "a\nb", "a".repeat(129)]) {

@@ -14,7 +14,7 @@ import { readMarkedPut } from "../sessions/marked-put.ts";
 import { checkPlainPut } from "./check-put.ts";
 import { refuse } from "./check-sizes.ts";
 import { decodeProposed } from "./decode-command.ts";
-import { type CommandDemands, demandsOf, ENQUEUE_DEMANDS, NO_DEMANDS } from "./demands.ts";
+import { type CommandDemands, demandsOf, NO_DEMANDS } from "./demands.ts";
 import { ProposedCommands } from "./proposed-commands.ts";
 
 /** The number of keys beyond `keysMax` that the reserve allows. */
@@ -52,8 +52,7 @@ export class CommandAdmission {
     const mayDoAll = access === undefined || access.root;
     if (mayDoAll && this.#plainPut.read(bytes)) return NO_DEMANDS;
     if (mayDoAll && readMarkedPut(bytes, this.#plainPut) !== undefined) return NO_DEMANDS;
-    const lock = this.#plainLock;
-    if (mayDoAll && lock.read(bytes)) return lock.isEnqueue ? ENQUEUE_DEMANDS : NO_DEMANDS;
+    if (mayDoAll && this.#plainLock.read(bytes)) return NO_DEMANDS;
     const command = decodeProposed(bytes, this.#limits);
     checkClientCommand(command);
     const denial = mayDoAll ? undefined : denialOf(store, command, access);

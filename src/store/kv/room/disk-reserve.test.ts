@@ -212,9 +212,9 @@ describe("DiskReserve", () => {
     expect(machine.room).toMatchObject({ level: "full", limitedBy: "quota" });
   });
 
-  it("honors the heap quota that an older member announces", () => {
+  it("honors the heap quota that a member announces", () => {
     const { machine, refusalOf } = storeOn(GIB);
     machine.limits.room?.shareWith([{ heapBytes: 100, totalBytes: GIB }]);
-    expect(refusalOf(put("new", "v"))).toMatch(/a member has a quota .* upgrade all members/);
+    expect(refusalOf(put("new", "v"))).toMatch(/a member has a quota .* on each member$/);
   });
 });

@@ -179,11 +179,9 @@ export class MemoryQuota {
     const part = isHeap ? "heapBytes" : "totalBytes";
     const who = max[part] < this.own[part] ? "a member" : "this node";
     if (limitedBy === "quota") {
-      // Only a quota that is derived from memory has a heap part of its own.
-      const upgrade = max.heapBytes === max.totalBytes ? "" : ", or upgrade all members to 0.4.0";
       return (
         `the store takes ${mib(used[part])} MiB, and ${who} has a quota of ${mib(max[part])} MiB: ` +
-        `delete keys, or raise store_bytes_max on each member${upgrade}`
+        `delete keys, or raise store_bytes_max on each member`
       );
     }
     const what = isHeap ? "heap" : "memory";

@@ -81,7 +81,7 @@ function leader(): EmbeddedEngine {
 /** Returns a member's identity headers, signed with the cluster secret. */
 function memberHeaders(id: number): Record<string, string> {
   const { clusterId, instanceId } = engines[id - 1]!.identity;
-  const identity = { clusterId, instanceId, nodeId: nodeId(id), featureLevel: 1 };
+  const identity = { clusterId, instanceId, nodeId: nodeId(id), featureLevel: 12 };
   return { ...new PeerSecret(clusterSecret).sign(identityHeaders(identity), identity) };
 }
 

@@ -10,7 +10,7 @@ const identity = {
   clusterId: "ab".repeat(16),
   nodeId: 2,
   instanceId: "cd".repeat(16),
-  featureLevel: 3,
+  featureLevel: 12,
 };
 const secret = new PeerSecret("what all members know");
 const PROOF = "x-d-engine-proof";

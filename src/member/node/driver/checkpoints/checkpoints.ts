@@ -10,13 +10,10 @@ import { PageScrubber } from "./page-scrubber.ts";
 export interface CheckpointsSetup extends CheckpointerSetup {
   readonly snapshots: SnapshotStore;
   readonly options: ResolvedDriverOptions;
-  /** Whether no older release needs to open the directory. @defaultValue always */
-  readonly mayConvert?: (() => Promise<boolean>) | undefined;
 }
 
 /** How long a snapshot stays after its last use, for an interrupted transfer or another member. */
 const snapshotKeptMs = 60_000;
-const convertEveryMs = 2_000;
 /** An operator's compaction waits this long for views to give up their files. */
 const viewsWaitMs = 6_000;
 const pollMs = 100;
@@ -34,9 +31,7 @@ export class Checkpoints {
   readonly #scrubber: PageScrubber;
   readonly #foundSnapshots: boolean;
   #snapshotUsedMs: number;
-  #convertMs = Number.NEGATIVE_INFINITY;
-  #hasWaited = false;
-  /** Asks whether to convert, or removes snapshots. */
+  /** Removes snapshots. */
   #chore: Promise<void> | undefined;
   #isClosed = false;
 
@@ -78,7 +73,7 @@ export class Checkpoints {
     if (this.#isClosed) return;
     this.checkpointer.tick();
     if (skipsMaintenance) return;
-    if (!pages.isConverted) return this.#startChore(this.#considerConversion());
+    if (!pages.isConverted) return this.checkpointer.convert();
     this.removeSnapshots();
     try {
       if (pages.newest !== undefined) this.#scrubber.tick();
@@ -138,18 +133,6 @@ export class Checkpoints {
 
   #isAhead({ newest }: SnapshotStore): boolean {
     return (newest?.lastIncluded.index ?? 0) > this.index;
-  }
-
-  #considerConversion(): Promise<void> | undefined {
-    const { clock, mayConvert, logger } = this.#setup;
-    if (this.#chore !== undefined || clock.nowMs() < this.#convertMs) return undefined;
-    this.#convertMs = clock.nowMs() + convertEveryMs;
-    return (mayConvert?.() ?? Promise.resolve(true)).then((isAllowed) => {
-      if (isAllowed) return this.checkpointer.convert();
-      if (this.#hasWaited) return;
-      this.#hasWaited = true;
-      logger.info("the data directory keeps format 1 until all its users and members are upgraded");
-    });
   }
 
   #startChore(chore: Promise<void> | undefined): void {

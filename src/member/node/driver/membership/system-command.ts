@@ -22,7 +22,7 @@ export interface RaiseLevel {
   readonly marker?: { readonly term: Term; readonly nonce: number };
   /** With level 1: asks every member to hash its state as of this entry. */
   readonly checksState?: boolean;
-  /** With `ALARMS_LEVEL`: raises or disarms an alarm. */
+  /** Raises or disarms an alarm. */
   readonly alarmChange?: AlarmChange;
 }
 

@@ -40,7 +40,6 @@ export interface SnapshotsSetup {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore | undefined;
   readonly pages?: PageStore | undefined;
-  readonly mayConvert?: (() => Promise<boolean>) | undefined;
   readonly stateMachine: StateMachine<unknown>;
   readonly configuration: AppliedConfiguration;
   readonly transport: Transport;

@@ -9,7 +9,7 @@ import { conflictingTerm, type LogSummary } from "./log-summary.ts";
 import type { StateHash } from "./state-hasher.ts";
 import { judge, type Verdict } from "./verdict.ts";
 
-/** The facts that a member reports about its data. Older versions report none. */
+/** The facts that a member reports about its data. */
 export interface DataReport {
   readonly nodeId: NodeId;
   readonly instanceId: string;

@@ -4,7 +4,7 @@ import { coversTerm, type LogSummary } from "./log-summary.ts";
 
 export interface LeaderCheckSetup {
   readonly ownLog: () => LogSummary;
-  /** Returns a member's latest summary. Older versions do not send one. */
+  /** Returns a member's latest summary. */
   readonly logOf: (id: NodeId) => LogSummary | undefined;
   /** Asks a member for a new summary. Never rejects. */
   readonly refresh: (id: NodeId) => Promise<unknown>;

@@ -81,7 +81,7 @@ export function formatSummary({ term, committed, lastIndex, markers }: LogSummar
   return `${position} ${formatMarkers(markers)}`.trimEnd();
 }
 
-/** Returns `undefined` if the text is invalid or absent, as from older versions. */
+/** Returns `undefined` if the text is invalid or absent. */
 export function parseSummary(text: unknown): LogSummary | undefined {
   const match = /^(\d{1,16})\.(\d{1,16})\/(\d{1,16})@(\d{1,16})(?: (.+))?$/.exec(String(text));
   const markers = match === null ? undefined : parseMarkers(match[5] ?? "");

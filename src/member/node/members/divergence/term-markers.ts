@@ -8,6 +8,7 @@ import {
   isSystemCommand,
   type RaiseLevel,
 } from "../../driver/membership/system-command.ts";
+import { BASE_LEVEL } from "../../kv-node/feature-gate.ts";
 import {
   formatMarkers,
   type LogSummary,
@@ -25,16 +26,15 @@ export interface MarkedLog {
   termAt(index: LogIndex): Term | undefined;
 }
 
-/** Encodes the command that a leader logs right after its noop. */
+/** Encodes the command that a leader logs right after its noop. It also records the base level. */
 export function termMarkerCommand({ term }: LogId, random: Random): Uint8Array {
   const nonce = Math.floor(random.next() * 2 ** 32);
-  return encodeSystemCommand({ kind: "raiseLevel", level: 1, marker: { term, nonce } });
+  return encodeSystemCommand({ kind: "raiseLevel", level: BASE_LEVEL, marker: { term, nonce } });
 }
 
 /**
  * Tracks the latest term markers in this node's log. Applied markers are also saved with the
- * directory's starts. They outlive the purged log that way, while snapshots stay readable for older
- * versions.
+ * directory's starts. They outlive the purged log that way.
  */
 export class TermMarkers {
   readonly #records: StartRecords | undefined;
