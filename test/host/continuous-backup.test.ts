@@ -178,7 +178,7 @@ describe("restoreIfEmpty", () => {
     await expect.poll(() => processes.having("started"), { timeout: 50_000 }).toHaveLength(3);
     expect((await engine.client().scanPrefix("")).entries).toHaveLength(2);
     await engine.admin.backUp();
-    expect(readdirSync(backupTo).filter((name) => name.endsWith(".origin"))).toHaveLength(2);
+    expect(readdirSync(backupTo).filter((name) => name.endsWith(".continues"))).toHaveLength(2);
     expect(processes.errors).toEqual([]);
   });
 

@@ -188,12 +188,13 @@ export function forkText(
 }
 
 export function choiceText(line: StoredLine, succession: Succession, catalog: Catalog): string {
-  const { head, origin, homes } = line;
+  const { head, origin, links, homes } = line;
   const count = succession.writesOnlyIn(line);
   // Without a home, the line is of an older version, which does not say what it shares.
   const isCounted = homes.length > 0 && succession.current.length > 1;
   const writes = isCounted ? ` with ${count} ${count === 1 ? "write" : "writes"} of its own` : "";
-  const parent = origin?.parent === undefined ? "" : `, which was restored from ${origin.parent}`;
+  const from = origin?.parent ?? links.find(({ relation }) => relation === "continues")?.other;
+  const parent = from === undefined ? "" : `, which was restored or copied from ${from}`;
   return `--cluster ${selectorOf(line, catalog)} for the store that ends at ${pointText(head!)}${writes}${parent}`;
 }
 

@@ -10,7 +10,7 @@
  *         .PLACE.POLICY.home                the author's directory writes this line, which has no
  *                                           writes of its own up to the stem's revision
  *         .OTHER.42.3.GENERATION.RELATION   a link to a revision of another line
- *         .PARENT.RESTORED_AT.origin        what version 0.4.0 reads instead of links
+ *         .PARENT.RESTORED_AT.origin        written up to 0.6.0; version 0.4.0 has it instead of links
  *         .alive                            this store still ran after another one took its place
  *
  * A line is one history of writes. A cluster's first line has the cluster's id, and its later ones

@@ -15,7 +15,6 @@ export interface FoundLine {
   readonly birth: Progress;
   /** The links that a new line must record before its first backup. */
   readonly links: readonly Link[];
-  readonly origin?: StoreOrigin | undefined;
   readonly warning?: string | undefined;
 }
 
@@ -144,7 +143,6 @@ function firstLine(catalog: Catalog, node: BackedUpNode, id: string, shown: stri
     return {
       id,
       birth,
-      origin,
       links: linksOf(catalog, { ...origin, parent: parent ?? new StoredLine(origin.parent!, []) }),
     };
   }
@@ -154,14 +152,13 @@ function firstLine(catalog: Catalog, node: BackedUpNode, id: string, shown: stri
     return {
       id,
       birth,
-      origin,
       links: current.map((line) => linkTo(catalog, "continues", line, NO_PROGRESS)),
     };
   }
   const isFromFile = held === undefined && !node.hasWrites(revision, node.opening().revision);
   // Without a common position, only the time shows that a store has not just moved to this target.
   const earlier = current.filter(({ head }) => isFromFile || head!.atMs <= origin.restoredAtMs);
-  return { id, birth, origin, links: earlier.map((line) => linkTo(catalog, "follows", line)) };
+  return { id, birth, links: earlier.map((line) => linkTo(catalog, "follows", line)) };
 }
 
 interface Descent extends Pick<StoreOrigin, "held" | "isLatest" | "isChosen"> {

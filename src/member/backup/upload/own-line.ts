@@ -75,11 +75,8 @@ export class OwnLine {
     backup?: StoredBackup,
   ): Promise<Stored[]> {
     const { node, settings, key } = this.#setup;
-    const { id, links, origin, birth } = this.#line!;
+    const { id, links, birth } = this.#line!;
     const endings: Ending[] = links.map((link) => ({ kind: "link", ...link }));
-    // Version 0.4.0 knows no links, and may have to restore after a rollback.
-    if (origin)
-      endings.push({ kind: "origin", parent: origin.parent, restoredAtMs: origin.restoredAtMs });
     const [{ author }, policy] = [node, policyOf(settings)];
     const home = store.homes.filter((one) => one.author === author).at(-1);
     if (home?.policy !== policy) {

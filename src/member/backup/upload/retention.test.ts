@@ -118,7 +118,7 @@ describe("retention", () => {
       await store.after(day, 1);
       expect((await store.load()).backup.line).toBe(store.clusterId);
     }
-    expect([first, drill, stranger].map((one) => namesOf(one).length)).toEqual([0, 5, 3]);
+    expect([first, drill, stranger].map((one) => namesOf(one).length)).toEqual([0, 4, 3]);
   });
 
   it("keeps the side of a fork that was not chosen, and the choice", async () => {
