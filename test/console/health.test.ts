@@ -124,8 +124,6 @@ describe("checkHealth", () => {
     expect(await problems()).toEqual(problem("warning", /is paused, and it has no worker/));
     await jobs.resume();
     const worker = "_coordination/jobs/digests/live/worker/w";
-    await client.put(worker, JSON.stringify({ slots: 1 }));
-    expect(await problems()).toEqual(problem("error", /has only older ones/));
     await client.put(worker, JSON.stringify({ slots: 1, undoes: true }));
     expect(await problems()).toEqual([]);
   });

@@ -18,7 +18,7 @@ it("lets one worker promote many due jobs, and not all of them", async () => {
 
 it.for([1, 30])("promotes %i due jobs although the first worker does not", (count) =>
   withQueue(async (bed) => {
-    await bed.client.put("_coordination/jobs/q/live/worker/!blocked", '{"slots":1}');
+    await bed.client.put("_coordination/jobs/q/live/worker/!blocked", '{"slots":1,"undoes":true}');
     await bed.jobs.pause();
     bed.work(() => undefined);
     await bed.jobs.addMany(numbers(count).map((data) => ({ data, delayMs: 1_000 })));
@@ -54,7 +54,7 @@ it("trims jobs with many steps a few at a time", async () => {
 it(
   "leaves due jobs to another worker after a conflict",
   withQueue(async (bed) => {
-    await bed.client.put("_coordination/jobs/q/live/worker/!first", '{"slots":1}');
+    await bed.client.put("_coordination/jobs/q/live/worker/!first", '{"slots":1,"undoes":true}');
     await bed.jobs.pause();
     const { client } = bed.work(() => undefined);
     const [first] = await bed.jobs.addMany(numbers(30).map((data) => ({ data, delayMs: 1_000 })));
@@ -76,7 +76,7 @@ it(
 it(
   "keeps promoting due jobs after a conflict if no other worker has done it",
   withQueue(async (bed) => {
-    await bed.client.put("_coordination/jobs/q/live/worker/!blocked", '{"slots":1}');
+    await bed.client.put("_coordination/jobs/q/live/worker/!blocked", '{"slots":1,"undoes":true}');
     await bed.jobs.pause();
     const { client } = bed.work(() => undefined);
     const { id } = await bed.jobs.add(null, { delayMs: 1_000 });

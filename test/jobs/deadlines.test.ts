@@ -149,26 +149,6 @@ it(
   }),
 );
 
-it(
-  "makes a worker of 0.5.0 hand back a job at its deadline, and take none for a while",
-  withQueue(async (bed) => {
-    const prefix = "_coordination/jobs/q/";
-    const read = async (key: string) => JSON.parse((await bed.client.getString(prefix + key))!);
-    await bed.jobs.add(null, { id: "a", deadline: inMs(bed, 1_000) });
-    const { key: from } = await read("job/a");
-    await bed.client.put(`${prefix}live/worker/old`, '{"slots":1,"readsJournals":true}');
-    await bed.client.delete(prefix + from);
-    const claim = { id: "a", bytes: 4, worker: "old", knows: 2, from, startedAt: 0 };
-    await bed.client.put(`${prefix}open/active/a`, JSON.stringify(claim));
-    bed.work(forever);
-    await bed.cluster.advance(1_200);
-    expect(await read("open/active/a")).toMatchObject({ isCanceled: true, afterCancel: "restart" });
-    expect((await read("live/config")).pausedUntil).toBeGreaterThan(+inMs(bed, 5_000));
-    await bed.client.delete(`${prefix}live/worker/old`);
-    await expect(bed.jobs.result("a")).rejects.toThrow(/deadline/);
-  }),
-);
-
 it("fails a job whose handler blocks past its deadline, and drops its writes", async () => {
   const { client, jobs, onError } = await testQueue();
   const { id } = await jobs.add(null, { deadline: new Date(Date.now() + 300) });
@@ -191,16 +171,10 @@ it("fails a waiting job in a full store", async () => {
   await expect(jobs.result(id)).rejects.toThrow(/deadline/);
 });
 
-it("refuses a deadline that is no Date, or that all workers would ignore", async () => {
+it("refuses a deadline that is no Date", async () => {
   const { client } = await testQueue();
   const jobs = queue(client, "q");
   await expect(jobs.add(null, { deadline: 5_000 })).rejects.toThrow(
     /deadline must be a valid Date/,
   );
-  await client.put("_coordination/jobs/q/live/worker/old", '{"slots":1,"readsJournals":true}');
-  const adds = [jobs.add(1, { deadline: new Date() }), jobs.add(2, { group: "g" })];
-  expect(await Promise.allSettled(adds)).toMatchObject([
-    { reason: { code: "VERSION_MISMATCH" } },
-    { value: { added: true } },
-  ]);
 });

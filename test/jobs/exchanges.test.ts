@@ -21,7 +21,7 @@ function onNextWait(
   });
 }
 
-/** Makes a client's node refuse exchanges, as one before 0.4.0 does. */
+/** Makes a client's node refuse exchanges, as a leader of 0.6.0 may. */
 function refuseExchanges(client: Client): void {
   const carry = client.carry.bind(client);
   const refusal = new EngineError("VERSION_MISMATCH", "Command has field 12");

@@ -240,19 +240,16 @@ describe("group.rate", () => {
   );
 
   it(
-    "looks like a pause to older workers, and only to them",
+    "is not paused by the hold with which 0.6.0 keeps older workers away",
     withQueue(async (bed) => {
-      const stored = async () =>
-        JSON.parse((await bed.client.getString("_coordination/jobs/q/live/config"))!);
+      const key = "_coordination/jobs/q/live/config";
+      const stored = async () => JSON.parse((await bed.client.getString(key))!);
       await bed.jobs.configure({ group: { rate } });
-      await bed.jobs.resume();
-      expect((await stored()).pausedUntil).toBe(8.64e15);
-      await bed.client.put("_coordination/jobs/q/live/worker/old", '{"slots":1}');
-      await bed.jobs.add(null);
-      expect(await bed.jobs.status()).toMatchObject({
-        isPaused: false,
-        reason: { kind: "no-worker", message: expect.stringContaining("0.6.0") },
-      });
+      const held = { ...(await stored()), pausedUntil: 8.64e15, allPausedUntil: 0 };
+      await bed.client.put(key, JSON.stringify(held));
+      await bed.jobs.add(null, { group: "g" });
+      bed.work(() => undefined);
+      await bed.drained();
       await bed.jobs.configure({ group: { rate: null } });
       expect(await stored()).not.toHaveProperty("pausedUntil");
     }),

@@ -122,13 +122,6 @@ describe("history", () => {
     expect(await depths(2)).toEqual([3, 0]);
   });
 
-  it("has no past depth while a worker of 0.3.0 is registered", async () => {
-    const { client, add, depths } = await minuteBed();
-    await add(1);
-    await client.put(`${prefix}live/worker/old`, "");
-    expect(await depths(2)).toEqual([undefined, 1]);
-  });
-
   it("stays in seven keys, and forgets what is older than an hour", async () => {
     const { engine, client, jobs, add } = await minuteBed();
     await add(1);

@@ -98,14 +98,6 @@ describe("the reason of a waiting job", () => {
       /^Every waiting job .* Job "b" is behind job "a"/,
     );
   });
-
-  it("is that only workers of 0.3.0 are there, if the job is hidden from them", async () => {
-    const { jobs, why, client } = await reasonBed();
-    const [plain, newer] = [await jobs.add(null), await jobs.add(null, { dedupe: "key" })];
-    await client.put("_coordination/jobs/q/live/worker/old", "");
-    expect((await why(plain.id))?.kind).toBe("ready");
-    expect((await why(newer.id))?.message).toMatch(/needs a worker of 0.4.0 or later/);
-  });
 });
 
 describe("the reason of a delayed job", () => {

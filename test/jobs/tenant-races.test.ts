@@ -1,5 +1,4 @@
 import { expect, it } from "vitest";
-import { EngineError } from "../../src/base/errors.ts";
 import { numbers, withQueue } from "./queue-bed.ts";
 
 // The tenants' model has found each of these.
@@ -19,10 +18,9 @@ it(
 );
 
 it(
-  "admits the waiting groups when their rate is removed, if only an older worker is there to run them",
+  "admits the waiting groups when their rate is removed",
   withQueue(async (bed) => {
     const groups = numbers(101).map((at) => `g${at}`);
-    await bed.client.put("_coordination/jobs/q/live/worker/old", '{"slots":1}');
     await bed.jobs.configure({ group: { rate: { max: 1, perMs: 60_000 } } });
     const permits = groups.map((group) => `_coordination/jobs/q/permit/${group}/0`);
     await Promise.all(permits.map((key) => bed.client.put(key, "0")));
@@ -31,23 +29,9 @@ it(
       (await bed.keys()).filter((key) => key.startsWith("open/ready/")).length;
     expect(await countReady()).toBe(0);
     await bed.jobs.configure({ group: { rate: null } });
-    expect(await countReady()).toBe(groups.length);
-  }),
-);
-
-it(
-  "does not call stored settings refused if admitting the waiting groups fails",
-  withQueue(async (bed) => {
-    await bed.jobs.addMany(numbers(2).map((data) => ({ data, group: "g" })));
-    const range = bed.client.range.bind(bed.client);
-    bed.client.range = (keys, options) =>
-      JSON.stringify(keys).includes("live/worker/")
-        ? Promise.reject(new EngineError("CLUSTER_UNAVAILABLE", "no leader"))
-        : range(keys, options);
-    await expect(bed.jobs.configure({ group: { concurrency: 2 } })).rejects.toMatchObject({
-      code: "CLUSTER_UNAVAILABLE",
-      outcome: "unknown",
-    });
+    const worker = bed.work(() => undefined);
+    await bed.drained();
+    expect(worker.stats.completed).toBe(groups.length);
   }),
 );
 

@@ -8,7 +8,7 @@ import {
   type StepOptions,
 } from "../../src/jobs/index.ts";
 import { fillStore, testQueue } from "./engine-bed.ts";
-import { forever, type QueueBed, withQueue, withWarnings } from "./queue-bed.ts";
+import { forever, type QueueBed, withQueue } from "./queue-bed.ts";
 
 const quickly = { backoff: { fixedMs: 10 } };
 const dayMs = 86_400_000;
@@ -625,20 +625,12 @@ describe("a deploy", () => {
   );
 
   it(
-    "holds a step with undo back until the workers of 0.5.0 have left, and hides its job from them",
-    withWarnings(async (bed, warnings) => {
+    "stores a job with undo under a version that older releases refuse to read",
+    withQueue(async (bed) => {
       const { log, step } = shop();
-      const card = "_coordination/jobs/q/live/worker/old";
-      await bed.client.put(card, JSON.stringify({ slots: 1, readsJournals: true }));
       bed.work((job) => saga(job, step));
       await bed.jobs.add(null, { id: "a" });
-      await bed.cluster.advance(20_000);
-      expect([log, warnings]).toEqual([
-        [],
-        [expect.stringContaining("older than 0.6.0, which does not support undo")],
-      ]);
-      await bed.client.delete(card);
-      await bed.cluster.advance(6_000);
+      await bed.cluster.advance(500);
       expect(log).toEqual(["charge"]);
       expect(JSON.parse((await bed.client.getString("_coordination/jobs/q/job/a"))!).version).toBe(
         3,

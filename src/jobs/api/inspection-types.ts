@@ -74,7 +74,7 @@ export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Da
 
 /** A registered worker. */
 export interface WorkerInfo extends JobWorker {
-  /** How many jobs the worker runs at once, or `undefined` if it is too old to report that. */
+  /** How many jobs the worker runs at once, or `undefined` if it has not reported that. */
   readonly slots: number | undefined;
   /** The `limiter` of a BullMQ worker, if it has one. */
   readonly rate?: { readonly max: number; readonly perMs: number };

@@ -181,8 +181,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * await mails.add({ to: "ann@example.com" }, { id: "welcome-ann", delayMs: 60_000 });
    * @throws EngineError `INVALID_REQUEST` if an option is invalid, or the data is not JSON, exceeds
    *   1 MiB or fails the check; `RATE_LIMITED` if the queue is full; `DISK_FULL` if the store is
-   *   full, and removing completed jobs cannot make room; `VERSION_MISMATCH` if the job has a `deadline`,
-   *   and all workers of the queue are too old for that
+   *   full, and removing completed jobs cannot make room
    */
   async add(data: Data, options?: AddOptions): Promise<AddResult> {
     checkAdd(options);
@@ -346,7 +345,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * @example
    * if (!(await videos.send(id, "approved", { by: "ann" }))) console.log("too late");
    * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has `stepsMax` signals;
-   *   `DISK_FULL`; `VERSION_MISMATCH` if the worker that runs the job is too old to support signals
+   *   `DISK_FULL`
    */
   async send(id: string, name: string, value?: unknown, options?: ChangeOptions): Promise<boolean> {
     checkSend({ id, name, options });
@@ -367,7 +366,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * @example
    * await videos.post(id, { comment: "Nice!" }, { id: "webhook-17" });
    * @throws EngineError `INVALID_REQUEST` if the value is invalid, or the job has been sent `stepsMax`
-   *   messages or 16 MiB; `DISK_FULL`; `VERSION_MISMATCH` if a worker of the queue is too old
+   *   messages or 16 MiB; `DISK_FULL`
    */
   async post(id: string, value?: unknown, options?: PostOptions): Promise<boolean> {
     checkPost({ id, options });
@@ -553,7 +552,6 @@ export class Queue<Data = unknown, Result = unknown> {
    *
    * @example
    * await videos.cancel(id, { graceful: true });
-   * @throws EngineError `VERSION_MISMATCH` if `graceful` is set and a worker of the queue is too old
    */
   async cancel(id: string, options?: CancelOptions): Promise<boolean> {
     checkCancel({ id, options });
@@ -582,7 +580,7 @@ export class Queue<Data = unknown, Result = unknown> {
    * await videos.retry(id, { fromStep: "encode" });
    * @throws EngineError `INVALID_REQUEST` if the job has no step `fromStep`. Also if `fromStep` is
    *   missing although the handler ran further steps, such as a refund, after the last failure of a step
-   *   with `attempts`. `VERSION_MISMATCH` if a worker of the queue is too old.
+   *   with `attempts`.
    */
   async retry(id: string, options?: RetryOptions): Promise<boolean> {
     checkRetry({ id, options });

@@ -123,8 +123,7 @@ export interface BatchOptions<Data>
 export interface WorkerStats {
   readonly claimed: number;
   /**
-   * How often another worker got a job first. This happens only in a full store, after crashes, or
-   * on an older node.
+   * How often another worker got a job first. This happens only in a full store or after crashes.
    */
   readonly lostClaims: number;
   readonly completed: number;

@@ -36,8 +36,8 @@ export function atMost(prefix: string, count: number): ExchangeCondition {
 const retryAfterMs = { unsupported: 10_000, full: 1_000 };
 
 /**
- * Knows whether a worker's exchanges are likely to be accepted. They are refused by a host or member
- * before 0.4.0, by a full store, and for a user who may not write all keys of the queue.
+ * Knows whether a worker's exchanges are likely to be accepted. They are refused by a full store, for a
+ * user who may not write all keys of the queue, and by a leader of 0.6.0 that has not heard from a member.
  */
 export class ExchangeSupport {
   readonly #clock: Clock;

@@ -33,9 +33,9 @@ export interface Membership {
 export interface WorkerCard {
   /** How many jobs the worker runs at once. */
   readonly slots: number;
-  /** Set by workers of `queue()` since 0.5.0. */
+  /** Set by workers of `queue()`. Version 0.6.0 takes a worker without it for an old one. */
   readonly readsJournals?: true;
-  /** Set by workers of `queue()` since 0.6.0. */
+  /** Set by workers of `queue()` since 0.6.0, so it tells them from older ones. */
   readonly undoes?: true;
   /** When the worker registered, by its own clock. Set since 0.6.0. */
   readonly since?: number;

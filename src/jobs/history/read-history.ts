@@ -2,7 +2,6 @@ import type { CallOptions } from "../../client/api/client-types.ts";
 import { AbstractKvClient } from "../../client/api/kv/abstract-kv-client.ts";
 import { dateMsOf } from "../../coordination/recipe-ports.ts";
 import type { QueueMinute } from "../api/inspection-types.ts";
-import { WORKERS } from "../core/presence.ts";
 import {
   HISTORY,
   type HistorySource,
@@ -21,19 +20,16 @@ export async function readHistory(
   const { client, prefix } = source;
   const read: ReadRange = (keys, options) =>
     client.range(keys, { ...bounds, ...options, consistency: "linearizable" });
-  const [stored, workers, { count }] = await Promise.all([
+  const [stored, { count }] = await Promise.all([
     read({ prefix: prefix + HISTORY }),
-    read({ prefix: prefix + WORKERS }),
     read(source.waiting, { countOnly: true }),
   ]);
   const tallies = Tallies.from(stored);
   const current = minuteOf(dateMsOf(AbstractKvClient.clockOf(client)));
   const minutes = Array.from({ length: MINUTES }, (_, at) => current - MINUTES + 1 + at);
   const ends = minutes.slice(1).map((minute) => minute * MINUTE_MS);
-  // A worker of 0.3.0 takes jobs without recording that they have waited.
-  const isRecorded = workers.entries.every(({ value }) => value.length > 0);
   // The index is read after the tallies, so that a job which starts in between is not in both.
-  const older = isRecorded ? await countOlder(read, source, count, ends) : [];
+  const older = await countOlder(read, source, count, ends);
   return minutes.map((minute, at) => {
     const { completed, failed, retried, started, waitedMs, backlog, sample } = tallies.at(minute);
     const still = older[at];

@@ -6,7 +6,6 @@ import { numberAt } from "../core/sortable.ts";
 import { isBackingOff, stepBackoffs } from "../store/backoff.ts";
 import { readRateUse } from "../store/group-rate.ts";
 import {
-  EXTENDED,
   type JobRecord,
   NEVER,
   type NextEntry,
@@ -88,7 +87,7 @@ export class Explainer {
         return await this.#ofDelayed(record);
       case "waiting": {
         const held = isHeldBack(record) ? await this.#ofGroup(id, record.group!) : undefined;
-        return held ?? this.#ofReady(record.version);
+        return held ?? capacityReason(this.#capacity);
       }
       default:
         return assertNever(record.state);
@@ -112,25 +111,12 @@ export class Explainer {
         : undefined;
     }
     const isReady = waiting.position < spanOf(keys.ready).end;
-    if (isReady || isPaused || workerCount === 0 || this.#capacity.areAllHeld)
-      return this.#ofReady(waiting.isInTwin ? EXTENDED : undefined);
+    if (isReady || isPaused || workerCount === 0) return capacityReason(this.#capacity);
     const [job] = await readHeads(store, [store.idOf(waiting)], this.#options);
     const reason = job && (await this.ofJob(job));
     if (reason?.kind !== "group") return capacityReason(this.#capacity);
     const one = reason.message.replace(/^It/, `Job ${JSON.stringify(job!.id)}`);
     return { ...reason, message: `Every waiting job is held back by its group. ${one}` };
-  }
-
-  #ofReady(version: number | undefined): JobReason {
-    const { workers, isPaused, areAllHeld } = this.#capacity;
-    if (areAllHeld && !isPaused) {
-      const need = "A rate limit for groups needs a worker of 0.6.0 or later";
-      return { kind: "no-worker", message: `${need}, but the queue has only older ones.` };
-    }
-    const areOld = workers.length > 0 && workers.every(({ slots }) => slots === undefined);
-    if (version !== EXTENDED || !areOld || isPaused) return capacityReason(this.#capacity);
-    const message = "The job needs a worker of 0.4.0 or later, but the queue has only older ones.";
-    return { kind: "no-worker", message };
   }
 
   async #ofDelayed(record: JobRecord): Promise<JobReason> {
@@ -233,7 +219,7 @@ export class Explainer {
     let rest = "That job is active.";
     if (cause !== undefined) rest = cause.message.replace(/^It/, "That job");
     else if (active === undefined)
-      rest = `That job is waiting too. ${this.#ofReady(record.version).message}`;
+      rest = `That job is waiting too. ${capacityReason(this.#capacity).message}`;
     const until = cause?.until === undefined ? {} : { until: cause.until };
     const reason = { kind: "group", message: `${place}. ${rest}`, behind: holder.id } as const;
     if (groupConcurrency === 1 || !isFull) return { ...reason, ...until };

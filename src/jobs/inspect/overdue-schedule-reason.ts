@@ -2,7 +2,6 @@ import { textOf } from "../../base/text.ts";
 import type { JobReason } from "../api/job-types.ts";
 import { numberAt, sortable } from "../core/sortable.ts";
 import { type Entry, parse } from "../store/job-record.ts";
-import { knowsDeadlines } from "../store/older-workers.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { type Capacity, capacityReason, timeText } from "./reasons.ts";
 
@@ -19,16 +18,12 @@ export async function overdueScheduleReason(
   const { entries, count } = await store.read({ start, end }, { limit: 1 });
   const [first] = entries;
   if (first === undefined) return undefined;
-  const cards = (await store.read({ prefix: store.keys.workers })).entries;
-  if (cards.some(({ value }) => knowsDeadlines(value))) return undefined;
+  const workers = await store.read({ prefix: store.keys.workers }, { countOnly: true });
+  if (workers.count > 0) return undefined;
   const id = JSON.stringify(parse<Entry>(first.value).id);
   const since = timeText(numberAt(textOf(first.key), start.length));
   const others = count === 1 ? "" : `, and ${count - 1} more ${count === 2 ? "is" : "are"} due`;
   const due = `Schedule ${id} has been due since ${since}${others}.`;
-  if (cards.length > 0) {
-    const need = "Stored schedules need a worker of 0.6.0 or later";
-    return { kind: "no-worker", message: `${due} ${need}, but the queue has only older ones.` };
-  }
   const reason = capacityReason({ ...capacity, workerCount: 0 });
   return { ...reason, message: `${due} ${reason.message}` };
 }

@@ -1,5 +1,4 @@
 import { textOf } from "../../base/text.ts";
-import { knowsDeadlines } from "../store/older-workers.ts";
 import { parseConfig, type QueueConfig } from "../store/queue-config.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { readWorkers } from "./read-workers.ts";
@@ -8,8 +7,6 @@ import type { Capacity } from "./reasons.ts";
 /** A queue's settings, and what they and its workers allow at the moment. */
 export interface QueueCapacity extends Capacity {
   readonly config: QueueConfig;
-  /** Whether the queue has workers, but its group rate holds all of them back. */
-  readonly areAllHeld: boolean;
 }
 
 export async function readCapacity(store: QueueStore): Promise<QueueCapacity> {
@@ -26,10 +23,8 @@ export async function readCapacity(store: QueueStore): Promise<QueueCapacity> {
   // The permit of a worker of 0.3.0 has no time.
   const takenAt = permits.entries[0] && Number(textOf(permits.entries[0].value));
   const until = rate && takenAt ? takenAt + rate.perMs : 0;
-  const cards = config.groupRate ? (await store.read({ prefix: keys.workers })).entries : [];
   return {
     config,
-    areAllHeld: cards.length > 0 && !cards.some(({ value }) => knowsDeadlines(value)),
     ...workers,
     isPaused: isPaused || isHandlersPause,
     pausedUntil: isHandlersPause ? pausedUntil : undefined,

@@ -3,7 +3,6 @@ import { hasReplica, readReplica } from "../../coordination/internal/local-reads
 import type { Transaction } from "../../coordination/transact/transaction.ts";
 import type { AddResult } from "../api/job-types.ts";
 import { newOrder } from "../core/sortable.ts";
-import { checkDeadlineSupport } from "./deadlines.ts";
 import { addDeduped, countNewDeduped } from "./dedupe.ts";
 import type { QueueReader } from "./draft.ts";
 import { changed, type JobRecord, parseRecord } from "./job-record.ts";
@@ -50,7 +49,6 @@ export async function addJobs(
   tx?: Transaction,
 ): Promise<AddResult[]> {
   change.mayEvict = true;
-  if (jobs.some(({ record }) => record.deadline !== undefined)) await checkDeadlineSupport(change);
   const unnamed = jobs.filter(({ id, record }) => (id ?? record.dedupe) === undefined);
   if (tx && hasReplica(change.store.client) && jobs.every(({ record }) => !record.dedupe)) {
     const added = await addUnconfirmed(change, jobs, tx);

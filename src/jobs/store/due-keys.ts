@@ -1,7 +1,6 @@
 /*
  * The times at which a worker must act, apart from those of delayed jobs. Each kind has an index under
  * `due/`, sorted by time like `open/delayed/`, and a key under `live/` that announces new entries.
- * Older workers ignore both.
  */
 import { sortable } from "../core/sortable.ts";
 import type { Draft } from "./draft.ts";

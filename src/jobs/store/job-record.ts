@@ -180,10 +180,10 @@ export interface WaitingEntry extends Entry {
   readonly version?: number | undefined;
 }
 
-/** The value of an active key. Its `id` is empty if a worker of 0.3.0 must not recover the job. */
+/** The value of an active key. Its `id` may be empty if a worker of 0.6.0 has written it. */
 export interface ActiveEntry extends Entry {
   readonly worker: string;
-  /** The newest version of jobs that the worker knows. Workers of 0.3.0 leave it out. */
+  /** The newest version of jobs that the worker knows. Version 0.6.0 refuses calls for a claim without it. */
   readonly knows?: number;
   /** The ready key that the job was claimed from, without the queue's prefix. */
   readonly from: string;

@@ -10,7 +10,6 @@
 import { EngineError } from "../../base/errors.ts";
 import { parse } from "./job-record.ts";
 import { finishedStep, type WaitEntry } from "./journal-entry.ts";
-import { refuseOlderWorkers } from "./older-workers.ts";
 import type { QueueChange } from "./queue-change.ts";
 import { stepsMaxOf } from "./queue-config.ts";
 import { spanOf } from "./queue-keys.ts";
@@ -34,7 +33,6 @@ export async function postMessage(
     idKey && change.value<true>(idKey),
   ]);
   if (!isReachable(job) || isDuplicate) return false;
-  await refuseOlderWorkers(store, job, "post");
   const [count, bytes] = [totals.count + 1, totals.bytes + Buffer.byteLength(message.json)];
   const countMax = stepsMaxOf(change.known.config);
   if (count > countMax || bytes > mailboxBytesMax) {

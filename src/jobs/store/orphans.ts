@@ -2,7 +2,6 @@ import { isEngineError } from "../../base/errors.ts";
 import { textOf } from "../../base/text.ts";
 import { markOrphans, type OpenChild, type Orphans } from "./family.ts";
 import { parse, type StoredJob } from "./job-record.ts";
-import { hasOlderWorkers } from "./older-workers.ts";
 import type { QueueChange } from "./queue-change.ts";
 import { spanOf } from "./queue-keys.ts";
 import type { QueueStore } from "./queue-store.ts";
@@ -109,7 +108,7 @@ async function suspend(change: QueueChange, job: StoredJob): Promise<void> {
   const hasSteps = journal.count > 0 && (claim ?? record.startedAt) !== undefined;
   // A running child may be in its first step, which only its worker knows.
   const hasBegun = hasSteps || worker !== undefined;
-  if (!hasBegun || !isReachable(job) || (await hasOlderWorkers(store, job)))
+  if (!hasBegun || !isReachable(job))
     return await (record.undo ? change.cancel(job) : change.remove(job, { suspends: true }));
   await cancelGracefully(change, job);
   const marked = await change.load(id);

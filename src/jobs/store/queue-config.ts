@@ -19,14 +19,14 @@ export interface QueueConfig {
   /** Unset until it is configured. Read it with `stepsMaxOf`. */
   readonly stepsMax?: number | undefined;
   readonly keep: { readonly completed: Required<Retention>; readonly failed: Required<Retention> };
-  /** Workers of 0.5.0 and earlier take no job before this time. */
-  readonly olderHeldUntil?: number | undefined;
 }
 
-/** Older workers are held back by the only means that they obey, a `pausedUntil` (rule: hold-older-workers). */
+/** Version 0.6.0 held older workers back with a `pausedUntil` that newer ones must not obey. */
 export interface StoredConfig extends QueueConfig {
   /** Set with such a `pausedUntil`: the pause that holds for all workers, or 0. */
   readonly allPausedUntil?: number | undefined;
+  /** The end of such a hold. With a group rate, the hold has no end. */
+  readonly olderHeldUntil?: number | undefined;
 }
 
 export type ConfigChange = QueueSettings & { readonly isPaused?: boolean };
@@ -51,21 +51,11 @@ export function parseConfig(stored: Uint8Array | undefined): QueueConfig {
 
 export function configOf(stored: StoredConfig = defaults): QueueConfig {
   if (stored.allPausedUntil === undefined) return stored;
-  const { allPausedUntil, ...config } = stored;
+  const { allPausedUntil, olderHeldUntil = 0, ...config } = stored;
   // An older process may have resumed or paused the queue since.
-  const isHeld = config.pausedUntil === Math.max(allPausedUntil, olderHeldUntil(config));
+  const heldUntil = config.groupRate ? NEVER : olderHeldUntil;
+  const isHeld = config.pausedUntil === Math.max(allPausedUntil, heldUntil);
   return isHeld ? { ...config, pausedUntil: allPausedUntil || undefined } : config;
-}
-
-export function storedConfig(config: QueueConfig): StoredConfig {
-  const [heldUntil, allPausedUntil] = [olderHeldUntil(config), config.pausedUntil ?? 0];
-  if (heldUntil === 0) return config;
-  return { ...config, pausedUntil: Math.max(allPausedUntil, heldUntil), allPausedUntil };
-}
-
-/** Returns the time before which workers of 0.5.0 and earlier take no job. They would ignore a group's rate. */
-export function olderHeldUntil(config: QueueConfig): number {
-  return config.groupRate ? NEVER : (config.olderHeldUntil ?? 0);
 }
 
 /** Returns the most steps of a job, which is also the most signals or messages that it can be sent. */

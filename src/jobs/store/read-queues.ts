@@ -6,8 +6,7 @@ import { countBackingOff } from "../inspect/scan/count-backing-off.ts";
 import { sourceOf } from "../inspect/source-of.ts";
 import { parse, type WaitingEntry } from "./job-record.ts";
 import { parseConfig } from "./queue-config.ts";
-import { queuesRoot, type Span, spanOf } from "./queue-keys.ts";
-import { queueNames } from "./queue-names.ts";
+import { type Span, spanOf } from "./queue-keys.ts";
 import { QueueStore } from "./queue-store.ts";
 import { type IndexPage, readIndex } from "./read-index.ts";
 import { countJobs } from "./read-jobs.ts";
@@ -29,18 +28,6 @@ export interface QueueSummary
 
 /** How many priorities are searched for the oldest job, besides the last one. */
 const prioritiesMax = 8;
-
-/** Summarizes the first `limit` queues, in the order of their keys. */
-export async function readQueues(
-  client: EngineClient,
-  { limit = 100 }: { readonly limit?: number } = {},
-): Promise<QueueSummary[]> {
-  const summaries: QueueSummary[] = [];
-  for (const name of await queueNames(client, queuesRoot, limit)) {
-    summaries.push(await summarize(new QueueStore(client, name)));
-  }
-  return summaries;
-}
 
 /** Counts the stored schedules of a queue, with one read. */
 export async function countSchedules(client: EngineClient, name: string): Promise<number> {

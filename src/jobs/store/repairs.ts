@@ -8,7 +8,6 @@ import type { Bulk, Repair } from "./bulk.ts";
 import { configure } from "./configure.ts";
 import { reviveDeduped } from "./dedupe.ts";
 import { changed } from "./job-record.ts";
-import { refuseOlderWorkers } from "./older-workers.ts";
 import { cancelOrphans } from "./orphans.ts";
 import type { QueueChange } from "./queue-change.ts";
 import type { QueueStore } from "./queue-store.ts";
@@ -35,7 +34,7 @@ export function retryJob(how: {
   skipsRefused?: true;
 }): Repair {
   return async (change, job) => {
-    const { state, dedupe, brood: familyId, undo } = job.record;
+    const { state, dedupe, undo } = job.record;
     if (state !== "failed") return false;
     if (undo?.state === "failed") {
       if (how.fromStep !== undefined) throw refuseOwing(job.id);
@@ -43,9 +42,6 @@ export function retryJob(how: {
       change.reschedule(job, changed(job.record, resumedUndoing(job.record)));
       return true;
     }
-    // An older worker would wait for suspended children forever.
-    if ((how.fromStep ?? familyId) !== undefined)
-      await refuseOlderWorkers(change.store, job, "retry");
     const rewind = await planRewind(change, job, how.fromStep);
     if (rewind instanceof Error) {
       if (how.skipsRefused) return false;

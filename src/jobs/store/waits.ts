@@ -9,7 +9,6 @@ import {
   type StoredJob,
 } from "./job-record.ts";
 import { finishedStep, type StepEntry, type StoredStep } from "./journal-entry.ts";
-import { refuseOlderWorkers } from "./older-workers.ts";
 import type { OpenWait, Pause } from "./outcome.ts";
 import type { QueueChange } from "./queue-change.ts";
 import { stepsMaxOf } from "./queue-config.ts";
@@ -125,12 +124,7 @@ export async function sendSignal(
   const key = store.keys.step(id, `signal/${name}`);
   const [job, stored] = await Promise.all([change.load(id), change.value<StoredStep>(key)]);
   if (!isReachable(job) || stored?.at !== undefined) return false;
-  const { claim } = job;
   if ((stored?.until ?? NEVER) < store.now()) return false;
-  if (claim !== undefined && claim.entry.knows === undefined) {
-    const message = `send: a worker of 0.3.0 is running job ${JSON.stringify(id)}, and cannot wait for signals; upgrade it`;
-    throw new EngineError("VERSION_MISMATCH", message);
-  }
   if (stored === undefined) await checkSignalCount(change, id);
   const at = Math.max(store.now(), (stored?.openAt ?? 0) + 1);
   draft.put(key, finishedStep({ since: stored?.since, at }, json));
@@ -156,7 +150,6 @@ export async function cancelGracefully(change: QueueChange, job: StoredJob): Pro
   const { store, draft } = change;
   const { id, record, claim } = job;
   if (!isReachable(job)) return false;
-  await refuseOlderWorkers(store, job, "cancel");
   const key = store.keys.cancellation(id);
   if ((await change.value(key)) !== undefined) {
     const { entries } = await readJournal(store, job);

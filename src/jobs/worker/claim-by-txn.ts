@@ -42,8 +42,6 @@ export interface Demand extends Restriction {
   readonly configRevision: number;
   readonly suspectsMax: number;
   readonly avoidsPrime: boolean;
-  /** Whether workers of 0.3.0 must not recover the jobs, because they would fail them without `onFailed`. */
-  readonly hidesClaims: boolean;
 }
 
 /** The jobs that a worker will try to claim, as they were at `revision`. */
@@ -119,8 +117,8 @@ export async function claimByTxn(
   for (const { prefix, max } of limitsOf(store, demand))
     conditions.push({ key: { prefix }, count: { less: max - jobs.length + 1 } });
   const entries = jobs.map(({ key, entry: { id, bytes } }): ActiveEntry => {
-    const [shown, from] = [demand.hidesClaims ? "" : id, keys.relative(key)];
-    return { id: shown, bytes, worker: membership.id, knows: EXTENDED, from, startedAt };
+    const from = keys.relative(key);
+    return { id, bytes, worker: membership.id, knows: EXTENDED, from, startedAt };
   });
   const bids = jobs.map(({ key, modRevision, entry: { id, group } }, at): TxnStep => {
     const steps: TxnStep[] = [

@@ -35,7 +35,7 @@ interface Ends {
 
 const noEnds: Ends = { ended: [], others: [] };
 
-interface ClaimerSetup extends Pick<Demand, "hidesClaims"> {
+interface ClaimerSetup {
   readonly reserve: ReservePolicy;
   readonly suspects: SuspectRamp;
 }
@@ -54,7 +54,6 @@ export class Claimer {
   config: QueueConfig = parseConfig(undefined);
   readonly support: ExchangeSupport;
   readonly #store: QueueStore;
-  readonly #hidesClaims: boolean;
   readonly #reserve: ReservePolicy;
   readonly #suspects: SuspectRamp;
   readonly #startWindow = new StartWindow();
@@ -74,11 +73,10 @@ export class Claimer {
   /** Whether the next job is one that only a transaction can claim. */
   #isStuck = false;
 
-  constructor(store: QueueStore, { hidesClaims, reserve, suspects }: ClaimerSetup) {
+  constructor(store: QueueStore, { reserve, suspects }: ClaimerSetup) {
     this.#suspects = suspects;
     this.#reserve = reserve;
     this.#store = store;
-    this.#hidesClaims = hidesClaims;
     this.support = new ExchangeSupport(store.client);
   }
 
@@ -246,9 +244,9 @@ export class Claimer {
     const { config } = this;
     // After a long wait, the ramp begins again.
     const suspectsMax = waitMs === longWaitMs ? 1 : this.#suspects.allowance;
-    const [configRevision, hidesClaims] = [this.#configRevision, this.#hidesClaims];
+    const configRevision = this.#configRevision;
     const { avoidsPrime } = this.#suspects;
-    return { membership, count, config, configRevision, suspectsMax, avoidsPrime, hidesClaims };
+    return { membership, count, config, configRevision, suspectsMax, avoidsPrime };
   }
 
   #permits(): Permits | undefined {

@@ -2,10 +2,8 @@ import { isEngineError } from "../../base/errors.ts";
 import type { Transaction } from "../../coordination/transact/transaction.ts";
 import { DeadlineExceededError } from "../api/job-errors.ts";
 import { countWithin } from "../store/bulk.ts";
-import { holdOlderWorkers } from "../store/configure.ts";
 import { watchDeadline } from "../store/deadlines.ts";
-import { type ClaimedJob, type Entry, parse, type StoredJob } from "../store/job-record.ts";
-import { ignoresJournals, lacksUndo } from "../store/older-workers.ts";
+import { type Entry, parse, type StoredJob } from "../store/job-record.ts";
 import type { QueueChange } from "../store/queue-change.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import type { IndexEntry } from "../store/read-index.ts";
@@ -14,7 +12,6 @@ import type { DueIndex, DueRound } from "./due-chore.ts";
 import { dueIndex } from "./due-indexes.ts";
 import { withinHookLimit } from "./hook-limit.ts";
 import { isWorthRetrying, WRITE_RETRIES_MAX } from "./retries.ts";
-import { STOP_GRACE_MS } from "./steps/attempt-port.ts";
 
 /** A job that has missed its deadline while it was not active, as it was before that. */
 export interface Expired {
@@ -114,7 +111,6 @@ async function expire(
     if (record.deadline === undefined || record.deadline > now) continue;
     if (claim !== undefined) {
       watchDeadline(change, id, record, now + recheckMs);
-      await recallFromOlderWorker(change, { id, record, claim });
     } else {
       const error = new DeadlineExceededError(record.deadline);
       await change.expire(job, { name: error.name, message: error.message });
@@ -122,14 +118,4 @@ async function expire(
     }
   }
   return expired;
-}
-
-/** A worker of 0.5.0 knows no deadlines. It is made to abort the job and hand it back, and not to take it again. */
-async function recallFromOlderWorker(change: QueueChange, job: ClaimedJob): Promise<void> {
-  const { store } = change;
-  const { worker, isCanceled } = job.claim.entry;
-  const [card] = isCanceled ? [] : await store.values([store.keys.workers + worker]);
-  if (card === undefined || !lacksUndo(card) || ignoresJournals(card)) return;
-  change.markActive(job, { isCanceled: true, afterCancel: "restart" });
-  await holdOlderWorkers(change, store.now() + 2 * STOP_GRACE_MS);
 }

@@ -2,7 +2,7 @@ import { EngineError, isEngineError } from "../../base/errors.ts";
 import { processOf } from "../../coordination/ownership/process-label.ts";
 import { countWithin } from "../store/bulk.ts";
 import type { DueKind } from "../store/due-keys.ts";
-import { type ClaimedJob, changed, EXTENDED } from "../store/job-record.ts";
+import { type ClaimedJob, changed } from "../store/job-record.ts";
 import { cancelOrphans } from "../store/orphans.ts";
 import { isFinalFailure, usesLastAttempt } from "../store/outcome.ts";
 import type { QueueChange } from "../store/queue-change.ts";
@@ -121,7 +121,7 @@ export class Maintenance {
 
   /**
    * Lets a recovery report its jobs, and does what the ends of this worker's jobs have left. Programs may
-   * be short-lived, and the other workers may be too old to admit a group's job.
+   * be short-lived.
    */
   async finish(): Promise<void> {
     this.#chores.recover.stop();
@@ -184,14 +184,12 @@ export class Maintenance {
       error: { name: error.name, message: error.message },
     } as const;
     const isFinal = !entry.isExcused && usesLastAttempt(outcome, job.record);
-    // A worker of 0.3.0 can get such a job only from a group, and gives up as soon as it reads it.
-    const hasNotRun = job.record.version === EXTENDED && entry.knows === undefined;
-    const isReported = !hasNotRun && !entry.isCanceled;
+    const isReported = !entry.isCanceled;
     const failsJob = isFinal && isFinalFailure(outcome, job.record);
     const isRecorded = !(isReported && failsJob && this.#setup.onFailed !== undefined);
     if (isRecorded) {
       if (entry.isExcused && isReported) change.excuse(job);
-      else change.end(job, hasNotRun ? { kind: "released" } : outcome);
+      else change.end(job, outcome);
       change.wakeIfLimited();
     }
     return isReported ? [{ job, error, data, isFinal, isRecorded }] : [];

@@ -136,10 +136,10 @@ export function takeOf(
 const claimSteps = new WeakMap<Membership, readonly ExchangeStep[]>();
 
 /** The steps write an `ActiveEntry`, and return the job's record and data. */
-function newClaimSteps({ membership, hidesClaims }: Demand): readonly ExchangeStep[] {
+function newClaimSteps({ membership }: Demand): readonly ExchangeStep[] {
   const { asJson, asText } = variable;
   const value =
-    `{"id":${hidesClaims ? '""' : asJson(".id")},"bytes":${asJson(".bytes")},` +
+    `{"id":${asJson(".id")},"bytes":${asJson(".bytes")},` +
     `"worker":${JSON.stringify(membership.id)},"knows":${EXTENDED},` +
     `"from":${asJson("key")},"startedAt":${asJson("time")}}`;
   const steps = [

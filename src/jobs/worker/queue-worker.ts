@@ -20,7 +20,6 @@ import { type Membership, Presence } from "../core/presence.ts";
 import { HistoryRecorder, type RunEnd } from "../history/history-recorder.ts";
 import { historySourceOf } from "../store/history-source.ts";
 import { type ActiveEntry, parse } from "../store/job-record.ts";
-import { ignoresJournals, lacksUndo } from "../store/older-workers.ts";
 import { stepsMaxOf } from "../store/queue-config.ts";
 import type { QueueStore } from "../store/queue-store.ts";
 import { isUndoing } from "../store/undoing.ts";
@@ -40,6 +39,7 @@ import { GroupPermits } from "./group-permits.ts";
 import type { Handlers } from "./handlers.ts";
 import { Intake, isRefused } from "./intake.ts";
 import { type Crash, Maintenance } from "./maintenance.ts";
+import { OldWorkers } from "./old-workers.ts";
 import { ParentAccess } from "./parent-access.ts";
 import { type PausedRun, PauseMonitor } from "./pause-monitor.ts";
 import { ReservePolicy } from "./reserve-policy.ts";
@@ -90,8 +90,7 @@ export class QueueWorker<Data> implements Worker {
   readonly #cancellations: Chore;
   readonly #pauses: PauseMonitor;
   readonly #parents: ParentAccess;
-  /** The cards of the queue's workers that lack a feature, by their keys. */
-  readonly #olderWorkers = new Map<string, Uint8Array>();
+  readonly #oldWorkers: OldWorkers;
   readonly #stats = { claimed: 0, lostClaims: 0, completed: 0, failed: 0 };
   /** The jobs that take up a slot: from their claim until their outcome is recorded. */
   readonly #jobs = new BusyMap<RunningJob<Data>, RunningJob<Data>>();
@@ -135,7 +134,6 @@ export class QueueWorker<Data> implements Worker {
       this.#turnSoon();
     });
     this.#claimer = new Claimer(store, {
-      hidesClaims: Boolean(options.onFailed),
       reserve: this.#reserve,
       suspects: this.#suspects,
     });
@@ -147,6 +145,9 @@ export class QueueWorker<Data> implements Worker {
       onError,
     });
     this.#parents = new ParentAccess(store, onError);
+    this.#oldWorkers = new OldWorkers(store.name, this.#health, (error) =>
+      this.#reports.outage("a queue has a worker of an old release", error),
+    );
     this.#host = this.#newHost();
     setup.handlers.attach?.({
       ...this.#host,
@@ -287,7 +288,7 @@ export class QueueWorker<Data> implements Worker {
       contexts: jobContexts(),
       pauses: this.#pauses,
       lead: new ClockLead(this.#store),
-      notices: { isClosing: false, isCanceling: false, hasOlderWorkers: false, lacksUndo: false },
+      notices: { isClosing: false, isCanceling: false },
       onStarted: (group, id) => {
         if (this.#claimer.config.groupConcurrency > 1) this.#sharedEnds.onStarted(group, id);
       },
@@ -363,7 +364,7 @@ export class QueueWorker<Data> implements Worker {
         this.#resumeInTime();
       } else if (key === keys.cancel) this.#cancellations.request();
       else if (key === keys.wake && after === undefined) this.#history.discard();
-      else if (key.startsWith(keys.workers)) this.#onCard(key, after?.value);
+      else if (key.startsWith(keys.workers)) this.#oldWorkers.onCard(key, after?.value);
       else this.#maintenance.onSignal(key);
       if (key === keys.wake) ticket = after?.version ?? ticket;
       const isOwn = key !== keys.wake && key === this.#presence.membership?.key;
@@ -379,13 +380,6 @@ export class QueueWorker<Data> implements Worker {
     this.#intake.request();
   }
 
-  #onCard(key: string, card: Uint8Array | undefined): void {
-    if (card !== undefined && lacksUndo(card)) this.#olderWorkers.set(key, card);
-    else this.#olderWorkers.delete(key);
-    this.#announce("lacksUndo", this.#olderWorkers.size > 0);
-    this.#announce("hasOlderWorkers", [...this.#olderWorkers.values()].some(ignoresJournals));
-  }
-
   #resumeInTime(): void {
     const { pausedUntil } = this.#claimer.config;
     this.#resumption?.cancel();
@@ -399,6 +393,8 @@ export class QueueWorker<Data> implements Worker {
   /** Returns how many jobs to claim while `ending` jobs end. */
   #wanted(ending: number): number {
     if (this.#state !== "running" || this.#claimer.isPaused) return 0;
+    // The other workers are known once this one has joined.
+    if (this.#presence.membership === undefined || !this.#oldWorkers.mayClaim()) return 0;
     const { handlers } = this.#setup;
     const waiting = Math.min(waitingForRoomMax, this.#waitingForRoom.size);
     const running = this.#jobs.size;

@@ -129,10 +129,6 @@ export interface Notices {
   readonly isClosing: boolean;
   /** Whether the job has been canceled gracefully since it was claimed. */
   readonly isCanceling: boolean;
-  /** Whether the queue has a worker that ignores journals. */
-  readonly hasOlderWorkers: boolean;
-  /** Whether the queue has a worker that cannot run a job with `undo`. */
-  readonly lacksUndo: boolean;
 }
 
 /** A step that has just returned. */

@@ -23,7 +23,6 @@ import {
   recordJson,
 } from "../../store/job-record.ts";
 import type { EntryWrite, StoredStep } from "../../store/journal-entry.ts";
-import { hasOlderWorkers } from "../../store/older-workers.ts";
 import type { OpenWait } from "../../store/outcome.ts";
 import type { PreparedJob } from "../../store/prepare-job.ts";
 import type { QueueChange } from "../../store/queue-change.ts";
@@ -250,9 +249,7 @@ export class AttemptStore implements StepStore {
         for (const { queue, id } of children) {
           const change = store.changesIn(tx).of(store.sibling(queue));
           const child = await change.load(id);
-          // Otherwise the child is canceled when its parent ends.
-          if (child && !(await hasOlderWorkers(change.store, child)))
-            await cancelGracefully(change, child);
+          if (child) await cancelGracefully(change, child);
         }
       }),
     );

@@ -1,6 +1,5 @@
 import { type Call, refused, type StepCall } from "./call.ts";
 import type { HandlerRun } from "./handler-run.ts";
-import { outlastOlderWorkers } from "./wait-calls.ts";
 
 /**
  * Stores that a step with `undo` is about to run. That must come first: after a crash in the step's function,
@@ -14,10 +13,6 @@ export async function declareUndo(run: HandlerRun, call: StepCall): Promise<void
     throw refused(`${where}, so it cannot have the option undo; give it to the outer step`);
   }
   if (journal.loaded.undos.get(call.name)?.after === call.entry.after) return;
-  if (port.notices.lacksUndo) {
-    await outlastOlderWorkers(run, call, "lacksUndo");
-    await run.admit(call);
-  }
   note(run, call);
   await journal.flush();
   port.throwIfAborted();
@@ -25,15 +20,12 @@ export async function declareUndo(run: HandlerRun, call: StepCall): Promise<void
 
 /** Declares the `undo` that a deploy has given to a step which has run already. */
 export function declareInReplay(run: HandlerRun, call: Call): void {
-  const { journal, port } = run;
+  const { journal } = run;
   const { entry, name } = call;
   if (entry.order === undefined || entry.within || journal.loaded.undos.has(name)) return;
   // A cancellation may have come before the step started.
   if (entry.threw === "cancellation") return;
-  if (!port.notices.lacksUndo) return note(run, call as StepCall);
-  port.warn(
-    `the undo of step ${JSON.stringify(name)} is ignored while the queue has a worker older than 0.6.0`,
-  );
+  note(run, call as StepCall);
 }
 
 function note({ journal }: HandlerRun, { name, entry }: StepCall): void {

@@ -11,7 +11,7 @@ import { declareUndo } from "./declare-undo.ts";
 import type { HandlerRun } from "./handler-run.ts";
 import { inSequence, type Performed, perform, type StepArguments } from "./perform-step.ts";
 import { replayCause, replayError, replayWatchedError, storeError } from "./stored-error.ts";
-import { IN_SLOT_MS_MAX, outlastOlderWorkers } from "./wait-calls.ts";
+import { IN_SLOT_MS_MAX } from "./wait-calls.ts";
 
 /** Replays the outcome of a step, or runs the step until it has one. */
 export function reachStep(
@@ -37,8 +37,6 @@ export function reachStep(
 
 async function runAttempts(run: HandlerRun, call: StepCall, step: StepArguments): Promise<void> {
   const attempts = step.options?.attempts ?? run.port.settings.stepDefaults?.attempts ?? undefined;
-  if (attempts !== undefined && run.port.notices.hasOlderWorkers)
-    await outlastOlderWorkers(run, call, "hasOlderWorkers");
   if (attempts !== undefined && run.journal.loaded.children.size > 0)
     call.update({ mayUndo: true });
   for (let pausesQueue = false; ;) {

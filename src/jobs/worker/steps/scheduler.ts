@@ -6,7 +6,6 @@ import type { HandlerRun } from "./handler-run.ts";
 import { awaitsOthers, type EndedWait, isBlocking, isExternal } from "./open-waits.ts";
 import { skippedCall } from "./replay-check.ts";
 import { asksForOriginal, guardError, lostClassError } from "./review-end.ts";
-import { IN_SLOT_MS_MAX } from "./wait-calls.ts";
 
 /** A message or a cancellation goes to a wait that may have lost a race only after this much rest. */
 const lastResortMs = 1_000;
@@ -264,7 +263,6 @@ export class Scheduler {
       run.port.observe({ kind: "backingOff" });
       return false;
     }
-    if (run.task.mayHold && !run.pauser.hasRested(IN_SLOT_MS_MAX)) return false;
     if (!run.pauser.hasRested(0)) return true;
     const entries = run.journal.takeForPause();
     if (entries === undefined) return false;

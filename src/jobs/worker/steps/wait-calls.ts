@@ -7,7 +7,6 @@ import { type Moment, momentOf } from "./open-waits.ts";
 
 /** A wait under a lock and a step's backoff may keep the job in its slot for this long. */
 export const IN_SLOT_MS_MAX = 5_000;
-const olderWorkersPollMs = 5_000;
 
 /**
  * Replays the outcome of a sleep or of a wait for a signal or message, or starts to wait. `deadlineOf`
@@ -34,8 +33,6 @@ export async function reachWait(
   until ??= NEVER;
   if (end === undefined || stored?.since === undefined)
     checkEnclosedWait(run, call, until - run.now());
-  if (kind === "message" && run.port.notices.hasOlderWorkers)
-    await outlastOlderWorkers(run, call, "hasOlderWorkers");
   if (call.entry.until === undefined) {
     call.update({ until, since: stored?.since ?? call.entry.since });
     run.journal.set(call.key, call.entry);
@@ -62,18 +59,4 @@ export function checkEnclosedWait({ port }: HandlerRun, call: Call, forMs: numbe
   throw refused(
     `the wait ${name} may last longer than ${IN_SLOT_MS_MAX} ms, but a job cannot pause while it holds ${held.what}; ${advice}`,
   );
-}
-
-/** Holds a call back while the queue has a worker that would ignore its entry. */
-export async function outlastOlderWorkers(
-  run: HandlerRun,
-  call: Call,
-  notice: "hasOlderWorkers" | "lacksUndo",
-): Promise<void> {
-  const ofJournal = call.kind === "step" ? "attempts for steps" : "receive";
-  const [release, feature] = notice === "lacksUndo" ? ["0.6.0", "undo"] : ["0.5.0", ofJournal];
-  const why = `the queue has a worker older than ${release}, which does not support ${feature}; upgrade or stop that worker`;
-  run.port.warn(`it is held back, because ${why}`);
-  while (run.port.notices[notice])
-    await run.hold(call, { kind: "backoff", until: run.now() + olderWorkersPollMs, why });
 }
