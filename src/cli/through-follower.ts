@@ -1,4 +1,3 @@
-import { isEngineError } from "../base/errors.ts";
 import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
 import type { ConnectOptions } from "../client/connections/connect-options.ts";
 import { connectAdmin } from "../client/remote/admin/remote-admin.ts";
@@ -25,7 +24,7 @@ export async function throughFollower<Result>(
   const { timeoutMs } = options;
   const port: ControlPort = (request, signal) => callHost(caller, request, { signal, timeoutMs });
   try {
-    return await use((await isServed(port)) ? port : undefined);
+    return await use(port);
   } finally {
     caller.close();
   }
@@ -34,15 +33,4 @@ export async function throughFollower<Result>(
 /** A download needs no leader, and is faster over the `direct` connection. */
 export function forwardingAdmin(port: ControlPort, direct: ClusterAdmin): ClusterAdmin {
   return { ...adminOver(port), downloadSnapshot: (options) => direct.downloadSnapshot(options) };
-}
-
-/** A host of version 0.2.0 has no control service. */
-async function isServed(port: ControlPort): Promise<boolean> {
-  try {
-    await port({ method: "status", args: [] });
-    return true;
-  } catch (error) {
-    if (isEngineError(error, "UNIMPLEMENTED")) return false;
-    throw error;
-  }
 }

@@ -6,7 +6,7 @@ import { ENGINE_DEFAULTS } from "../member/server/settings/options.ts";
 import { CONSOLE_DEFAULT } from "./node-port.ts";
 
 /** Settings by name. They are hashed, because some are secrets. */
-export type SettingHashes = NonNullable<EngineStatus["settings"]>;
+export type SettingHashes = EngineStatus["settings"];
 
 /** Any setting that is not listed here counts, so a new one cannot be lost in silence. */
 const notCompared: ReadonlySet<string> = new Set([
@@ -32,12 +32,10 @@ export function hashSettings(given: object): SettingHashes {
 
 /** Returns the names of the settings in `asked` that are not in force at `host`. */
 export function lostSettings(asked: SettingHashes, host: EngineStatus): string[] {
-  const { settings, hasBackups = false } = host;
+  const { settings, hasBackups } = host;
   return Object.keys(asked).filter((name) => {
     if (name.startsWith("backup") && !hasBackups) return name === "backupTo";
-    if (name === "listen" && settings?.listen === undefined) return host.address === undefined;
-    // A host before 0.6.0 does not report its settings.
-    if (settings === undefined) return name === "adminListen" && host.adminAddress === undefined;
+    if (name === "listen" && settings.listen === undefined) return host.address === undefined;
     return asked[name] !== (settings[name] ?? hashOf(name, Reflect.get(defaults, name)));
   });
 }

@@ -1,14 +1,9 @@
 // @group processes
-import { once } from "node:events";
-import { createServer } from "node:net";
-import { join } from "node:path";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
-import type { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";
+import { describe, expect, it, onTestFinished } from "vitest";
 import type { EngineClient } from "../../src/client/index.ts";
 import { counter } from "../../src/coordination/index.ts";
 import { SharedEngine } from "../../src/host/shared/shared-engine.ts";
 import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
-import { freeAddress } from "./used-directories.ts";
 
 const key = "_coordination/counter/n/value";
 
@@ -48,41 +43,4 @@ describe.each([
     await one.add(7, { expiresAt: Date.now() - 1 });
     expect(await one.add()).toBe(1);
   });
-});
-
-describe.skipIf(process.platform !== "linux")("a process of 0.5.0 (needs Unix sockets)", () => {
-  /** Shows the presence that such a process has. Returns a function that ends it. */
-  async function olderProcessIn(directory: string): Promise<() => void> {
-    const server = createServer((socket) => socket.destroy());
-    await once(server.listen(join(directory, "lock", "g123456789abcdefx.guest")), "listening");
-    onTestFinished(() => void server.close());
-    return () => server.close();
-  }
-
-  it.each(["before", "after"])(
-    "holds back additions if it joins a follower's directory %s the follower starts",
-    async (when) => {
-      const [address, directory] = [await freeAddress(), temporaryDirectory()];
-      const leader = (await readyEngine({ listen: address })).client() as AbstractKvClient;
-      const settings = { nodeId: 2, listen: await freeAddress(), join: address };
-      const follower = await engineIn(directory, settings);
-      const leave = await olderProcessIn(directory);
-      if (when === "before") await follower.close();
-      // Either restarts the follower, or connects to it as the older process would.
-      const client = await sharedIn(directory, settings);
-      // The second write reaches the follower only after it has acknowledged the first.
-      for (const name of ["first", "second"]) {
-        await leader.put(name, "1");
-        await expect.poll(() => client.getEventual(name), { timeout: 20_000 }).toBeDefined();
-      }
-      const zero = { increase: 0, decrease: 0, ttlMs: 0, expiresAtMs: 0 };
-      const add = () => leader.execute({ kind: "add", key: Buffer.from(key), ...zero });
-      await expect(add()).rejects.toMatchObject({
-        code: "VERSION_MISMATCH",
-        message: expect.stringContaining("node 2"),
-      });
-      leave();
-      await vi.waitFor(add, { timeout: 20_000 });
-    },
-  );
 });

@@ -132,7 +132,7 @@ describe("an EmbeddedEngine", () => {
     const directory = temporaryDirectory();
     const engine = await engineIn(directory);
     await engine.close();
-    expect(readdirSync(join(directory, "lock"))).toEqual(["holder.json"]);
+    expect(readdirSync(join(directory, "lock"))).toEqual([]);
   });
 });
 

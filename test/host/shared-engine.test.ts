@@ -144,7 +144,7 @@ describe("SharedEngine", () => {
     const engine = await SharedEngine.start(directory);
     await engine.client().grantLease(60_000);
     await engine.close();
-    expect(readdirSync(join(directory, "lock"))).toEqual(["holder.json"]);
+    expect(readdirSync(join(directory, "lock"))).toEqual([]);
   });
 
   it("does not wait for a killed host if mayHost is false", async () => {

@@ -466,7 +466,12 @@ export class HostElection implements SharedSurroundings {
     });
     try {
       if (!this.#hasServed) await Promise.race([exit, reached]);
-      reached.catch((error: Error) => visit.signal.aborted || this.logger.warn(error.message));
+      reached.catch((error: Error) => {
+        if (visit.signal.aborted) return;
+        // The open connection would reach the old host, which does not keep writes in order.
+        if (isEngineError(error, "VERSION_MISMATCH")) this.#stop(error);
+        else this.logger.warn(error.message);
+      });
       return await exit;
     } catch (error) {
       if (errnoOf(error) !== "EACCES") throw error;

@@ -1,5 +1,4 @@
 /** Makes a process the host if it would listen or take backups, and the host does not. */
-import { isEngineError } from "../../base/errors.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import type { EngineStatus, HostDuty } from "../../member/server/control/control-calls.ts";
 import { nodeClock } from "../../store/storage/node/node-clock.ts";
@@ -39,7 +38,7 @@ function missingDuty(election: HostElection, host: EngineStatus): HostDuty | und
   if (election.listens && host.address === undefined) return "listen";
   if (!election.backsUp || host.hasBackups) return undefined;
   if (host.address === undefined) return "backups";
-  if (!election.listens || host.settings === undefined) return undefined;
+  if (!election.listens) return undefined;
   // Other machines depend on the address and the TLS settings of a host that listens.
   const own = hashSettings(withEtcdDefaults(election.config));
   const changesNothing = Object.entries(host.settings).every(([name, hash]) => own[name] === hash);
@@ -104,7 +103,7 @@ function askForHandover(
 ): Promise<"leaves" | "stays" | "unknown"> {
   return status.control({ method: "handOver", args: [duty] }, signal).then(
     (isLeaving) => (isLeaving === true ? "leaves" : "stays"),
-    (error: unknown) => (isEngineError(error, "UNIMPLEMENTED") ? "stays" : "unknown"),
+    () => "unknown",
   );
 }
 

@@ -1,5 +1,4 @@
 import { isEngineError } from "../../base/errors.ts";
-import type { LogIndex, Term } from "../../base/ids.ts";
 import { sleep } from "../../base/timing/sleep.ts";
 import type { ChangeSource } from "../../client/api/changes.ts";
 import type { LeaderInfo, MembershipSnapshot } from "../../client/api/client-types.ts";
@@ -231,29 +230,7 @@ export class HostStatus implements DistantNode, ChangeSource<EngineStatus> {
   }
 
   async #fetch(signal: AbortSignal): Promise<EngineStatus> {
-    try {
-      return (await this.#call({ method: "status", args: [] }, signal)) as EngineStatus;
-    } catch (error) {
-      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
-      return await this.#fetchFromOlderHost(signal);
-    }
-  }
-
-  /** Version 0.2.0 has no control service. Its node may listen, but does not say where. */
-  async #fetchFromOlderHost(signal: AbortSignal): Promise<EngineStatus> {
-    await using admin = this.#election.link.admin();
-    const { leaderId, term } = await admin.status({ signal });
-    const { nodeId, clusterId } = (await this.#election.directory!.identity())!;
-    const { members } = await admin.members({ signal });
-    const ids = members.map(({ id }) => id);
-    return {
-      identity: { nodeId, clusterId },
-      leader: leaderId === undefined ? undefined : { leaderId, term: term as Term },
-      membership: { members: ids, learners: [], committedIndex: 0 as LogIndex },
-      address: undefined,
-      adminAddress: undefined,
-      limits: {},
-    };
+    return (await this.#call({ method: "status", args: [] }, signal)) as EngineStatus;
   }
 
   #update(status: EngineStatus): void {

@@ -27,7 +27,7 @@ export class LostSettings {
     let hadBackups = true;
     const compare = (): void => {
       const { current } = this.#status;
-      const { hasBackups = false } = current;
+      const { hasBackups } = current;
       if (config.backupTo && hadBackups && !hasBackups) {
         log.warn(
           "no backups are taken, because the host was started without backupTo; give every process the same settings",

@@ -85,18 +85,15 @@ async function open(config: SharedConfig): Promise<OpenDirectory> {
   const { lockDirectory } = election.directory!;
   // Peers might end a lease while the node is blocked or has no process.
   const cannotLoseLeases = (): boolean =>
-    isIsolated(status.current) ||
-    (status.current.marksAlone === true && isMarkedAlone(lockDirectory));
+    isIsolated(status.current) || (status.current.marksAlone && isMarkedAlone(lockDirectory));
   const takeover = followTakeovers(election, cannotLoseLeases);
   election.takeover = takeover;
   followLeader(election, status);
-  const isHonored = (): boolean =>
-    status.current.readsRenewalFiles === true && isAlone(status.current);
+  const isHonored = (): boolean => status.current.readsRenewalFiles && isAlone(status.current);
   election.standby = new DirectoryStandby({
     lockDirectory,
     isHonored,
     isRelayed: () => election.hostsMember || !isAlone(status.current),
-    isLoneHost: () => election.engine !== undefined && isIsolated(status.current),
     pauses: [takeover, election.silentHost!],
     renewsForTakeover: () => takeover.allowsRenewalFiles && cannotLoseLeases(),
     renewsForHost: () => election.host.isPresent && isHonored() && cannotLoseLeases(),

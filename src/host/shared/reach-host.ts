@@ -1,6 +1,7 @@
 import { EngineError } from "../../base/errors.ts";
 import { BLOCKED_MS_MAX } from "../../client/api/kv/standby.ts";
 import type { GuestDirectory } from "../../member/server/local/guest-directory.ts";
+import { mentionsOldProcess, oldProcessError } from "../../member/server/local/old-processes.ts";
 import { thisPlatform } from "../../platform/this-platform.ts";
 import {
   askLockHolder,
@@ -39,7 +40,8 @@ export interface ReachOptions {
  * Waits until the host responds, and returns its holder record, if any. Warns once if the host is
  * frozen or too old to accept guests.
  *
- * @throws EngineError `DATA_DIR_LOCKED` if the patience ends
+ * @throws EngineError `DATA_DIR_LOCKED` if the patience ends; `VERSION_MISMATCH` if the host runs a
+ *   release before 0.6.0
  */
 export async function reachHost(
   directory: GuestDirectory,
@@ -58,10 +60,12 @@ export async function reachHost(
     for (let isReported = false; ;) {
       const hasAnswered = await client.refresh({ timeoutMs: askMs, signal }).then(
         () => true,
-        () => false,
+        // The host cannot tell its guests apart, so it refuses all while an old one is waiting.
+        mentionsOldProcess,
       );
       signal.throwIfAborted();
       const holder = await lockHolder(lockDirectory, system);
+      if (hasAnswered && holder?.isOld) throw oldProcessError(holder.pid, dataDir);
       if (hasAnswered) return holder;
       // A holder whose event loop runs is loading the store or closing, which may take any time.
       const silentMs = probe.poll();
@@ -92,7 +96,7 @@ function keepsWaiting(patience: Patience, silentMs: number, suspendedMs: number)
 
 async function oldHostMessage(directory: GuestDirectory, dataDir: string): Promise<string> {
   const who = (await askLockHolder(directory.lockDirectory, directory.system)) ?? "another process";
-  return `${who} has ${dataDir} open and cannot share it: stop that process, or upgrade it if it runs d-engine 0.1.0`;
+  return `${who} has ${dataDir} open and cannot share it: stop that process first, which may run a d-engine older than 0.6.0`;
 }
 
 /**

@@ -14,7 +14,6 @@ export interface Successor {
   /** For how long it has not responded. It cannot be asked until it has locked the directory. */
   readonly silentMs: number;
   readonly isSuspended: boolean;
-  readonly readsRenewalFiles: boolean;
 }
 
 /** The duties that a process would have as the host. */
@@ -60,6 +59,5 @@ export async function findSuccessor(
     program: process.name,
     silentMs: Number.POSITIVE_INFINITY,
     isSuspended: await isSuspended(process.pid, system),
-    readsRenewalFiles: true,
   };
 }

@@ -8,7 +8,6 @@ const candidate = {
   program: "app",
   silentMs: Infinity,
   isSuspended: false,
-  readsRenewalFiles: true,
 };
 const holder = { ...candidate, sinceMs: 1, silentMs: 0 };
 
@@ -87,13 +86,6 @@ describe("Takeover", () => {
       waits.push(await isWaitingAfter(5_000));
     }
     expect(waits).toEqual([true, true, true, false]);
-  });
-
-  it("allows no renewal files once a version that ignores them has the lock", async () => {
-    const { takeover, world, isWaitingAfter } = begun(candidate);
-    expect([await isWaitingAfter(1_000), takeover.allowsRenewalFiles]).toEqual([true, true]);
-    world.successor = { ...holder, readsRenewalFiles: false };
-    expect([await isWaitingAfter(1_000), takeover.allowsRenewalFiles]).toEqual([true, false]);
   });
 
   it("begins after a slow call only if the host has closed its socket", async () => {

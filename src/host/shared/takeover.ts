@@ -57,9 +57,9 @@ export class Takeover {
     return this.#successor;
   }
 
-  /** Whether calls wait for a successor that is not known to ignore renewal files. */
+  /** Whether calls wait for a successor, which will read renewal files. */
   get allowsRenewalFiles(): boolean {
-    return this.#sinceMs !== undefined && this.#successor?.readsRenewalFiles !== false;
+    return this.#sinceMs !== undefined;
   }
 
   /**

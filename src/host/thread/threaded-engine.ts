@@ -74,7 +74,6 @@ export class ThreadedEngine extends EngineProxy implements Engine {
       isHonored: () => isAlone({ membership: thread.membership.current }),
       isRelayed: () => this.hasPeers,
       // The engine's thread serves other processes even while this one is blocked.
-      isLoneHost: () => false,
     });
     void thread.closed.then((failure) => this.#leaseEnd.report(failure));
     if (config.backupTo) this.#backUpAtExit();

@@ -35,6 +35,7 @@ import {
 import { checkMemberJoin } from "./join/join-target.ts";
 import { holdsData, replaceUnusedStore } from "./join/replace-unused-store.ts";
 import { returnWithNewDirectory } from "./join/return-to-cluster.ts";
+import { refuseOldProcesses } from "./local/old-processes.ts";
 import { aloneMarkerPath, markWhileAlone } from "./local/standby/alone-marker.ts";
 import { renewalPath } from "./local/standby/renewal-file.ts";
 import { RenewalReader } from "./local/standby/renewal-reader.ts";
@@ -80,9 +81,16 @@ export async function startKvNode(
   // Pin the directory: startup may close and reopen the storage, and must find the same one.
   const unpin = await naming("opening", path, () => directory.pin());
   try {
+    const isTemporary = hooks.claim?.onYield !== undefined;
+    // An old process that has come later must not keep the others from taking over.
+    if (isTemporary || !hooks.claim?.needsStore) {
+      const lockDirectory = `${path}/${LOCK_NAME}`;
+      await naming("locking", path, () =>
+        refuseOldProcesses(path, lockDirectory, directory.system),
+      );
+    }
     // Every guest of a shared directory gets this far. Stop before the code of a node is loaded.
     await naming("locking", path, () => directory.refuseIfHeld());
-    const isTemporary = hooks.claim?.onYield !== undefined;
     const effective = isTemporary ? await keepingStoredFiles(settings, directory) : settings;
     const { backups } = settings;
     if (backups !== undefined && !hooks.claim?.needsStore) {

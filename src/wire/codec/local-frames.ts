@@ -2,7 +2,7 @@ import { CodecError } from "./codec-error.ts";
 
 /*
  * The frames between a guest and its host. The guest sends `LOCAL_PREFACE`, and nothing more until
- * the host's hello. A host before 0.4.0 hangs up instead. A change of this format needs a new preface.
+ * the host's hello. A change of this format needs a new preface.
  *
  * A frame is a little-endian header and a payload:
  *
@@ -26,7 +26,7 @@ import { CodecError } from "./codec-error.ts";
  * Every call gets one result or failure, even after a cancel. A get's result has `existed` if the key
  * does. A ping is answered with a hello. A goodbye says that no unanswered call had any effect.
  * A write that keeps order passes no earlier one that does. A default timeout starts over after the host
- * was blocked. Hosts up to 0.5.0 ignore both flags.
+ * was blocked.
  */
 
 /** Its first byte starts neither HTTP/2 nor HTTP/1.1, and it is as long as the preface of HTTP/2. */

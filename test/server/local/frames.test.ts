@@ -253,15 +253,12 @@ describe.skipIf(process.platform === "win32")("the frames of a guest (needs Unix
     expect(await stuck).toMatchObject(failed("deadline"));
   });
 
-  it("give way to gRPC if the host hangs up, until there is a new host", async () => {
-    const { write, host, transport } = await hostAndGuest();
+  it("are refused without effect if the host hangs up before its hello", async () => {
+    const { write, host } = await hostAndGuest();
     const { take } = host;
     host.take = (socket) => socket.once("data", () => socket.destroy());
-    expect(await write("a")).toMatchObject({ result: "over gRPC" });
-    expect(await write("b")).toMatchObject({ result: "over gRPC" });
-    expect(host.sockets).toHaveLength(1);
+    expect(await write("a")).toMatchObject({ failure: { kind: "unreachable" } });
     host.take = take;
-    transport.prepare();
     expect(await write("c")).toMatchObject({ result: { revision: 1 } });
   });
 

@@ -14,14 +14,15 @@ const root = join(import.meta.dirname, "..", "..", "..");
 
 /** The README's programs are over before a thread starts. This one writes once a thread has run. */
 const withThreads = `
-  import { existsSync } from "node:fs";
+  import { readdirSync } from "node:fs";
   import { SharedEngine } from "d-engine";
   import { queue } from "d-engine/jobs";
   const engine = await SharedEngine.start("threads");
   const jobs = queue(engine.client(), "jobs");
   jobs.work(() => {
     const never = new Int32Array(new SharedArrayBuffer(4));
-    while (!existsSync("threads/lock/busy")) Atomics.wait(never, 0, 0, 50);
+    const isRenewed = () => readdirSync("threads/lock").some((name) => name.endsWith(".renewal"));
+    while (!isRenewed()) Atomics.wait(never, 0, 0, 50);
     return "stored";
   });
   const result = await jobs.result((await jobs.add({})).id);

@@ -36,6 +36,8 @@ import { updateClusterConf } from "./update-cluster-conf.ts";
 import { watchMembership } from "./watch-membership.ts";
 
 export interface MemberServicesSetup {
+  /** Refuses the first request of a client by rejecting. A guest does not start without a response. */
+  readonly checkArrival?: (() => Promise<void>) | undefined;
   readonly node: LocalNode;
   readonly clock: Clock;
   readonly limits: StreamLimits;
@@ -152,12 +154,16 @@ function clusterManagementService({
   instances = NO_RECORDS,
   admin,
   secret,
+  checkArrival,
 }: MemberServicesSetup): ServedService {
   const newest = (): SnapshotLabel | undefined => admin?.newestSnapshot;
   const change =
     admin === undefined ? unimplemented("UpdateClusterConf") : updateClusterConf(node, admin);
+  const metadata = getClusterMetadata(node, ownAddress);
+  const checked: ServeUnary | undefined =
+    checkArrival && ((bytes, call) => checkArrival().then(() => metadata(bytes, call)));
   const unary = {
-    GetClusterMetadata: getClusterMetadata(node, ownAddress),
+    GetClusterMetadata: checked ?? metadata,
     DiscoverLeader: discoverLeader(node, ownAddress),
     JoinCluster: joinCluster(node, instances, ownAddress, newest, secret),
     UpdateClusterConf: change,

@@ -78,14 +78,14 @@ export function effectOf(method: string): Effect | undefined {
   return effects.get(method);
 }
 
-/** The argument of `handOver`: what the caller would do as the host. 0.5.0 omits it, and means `listen`. */
+/** The argument of `handOver`: what the caller would do as the host. */
 export type HostDuty = "listen" | "backups";
 
 /** The result of the `status` method. It crosses processes of different versions, so only add fields. */
 export interface EngineStatus {
   readonly identity: Pick<NodeIdentity, "nodeId" | "clusterId">;
   readonly leader: LeaderInfo | undefined;
-  /** Whether the node is a learner that the cluster needs as a voter. Older hosts omit it. */
+  /** Whether the node is a learner that the cluster needs as a voter. */
   readonly awaitsVote?: boolean;
   /** The reason why the node does not take part in its cluster, if there is one. */
   readonly waitsFor?: string | undefined;
@@ -94,14 +94,14 @@ export interface EngineStatus {
   readonly adminAddress: string | undefined;
   /** The limits in force, by the names of their settings. */
   readonly limits: Readonly<Record<string, number>>;
-  /** Hashes of the settings that the host was given, by name. An older host omits them. */
-  readonly settings?: Readonly<Record<string, string>>;
-  /** Whether scheduled backups are on. Older hosts omit it. */
-  readonly hasBackups?: boolean;
-  /** Whether the host reads renewal files (rule: standby-renewals). Older hosts omit it. */
-  readonly readsRenewalFiles?: boolean;
-  /** Whether the host keeps `lock/alone` up to date. Older hosts omit it. */
-  readonly marksAlone?: boolean;
+  /** Hashes of the settings that the host was given, by name. */
+  readonly settings: Readonly<Record<string, string>>;
+  /** Whether scheduled backups are on. */
+  readonly hasBackups: boolean;
+  /** Whether the host reads renewal files (rule: standby-renewals). */
+  readonly readsRenewalFiles: boolean;
+  /** Whether the host keeps `lock/alone` up to date. */
+  readonly marksAlone: boolean;
 }
 
 /** Returns the options object at the end of `args`, if there is one. */

@@ -1,7 +1,6 @@
 import { ADMIN_CALLS } from "../../../client/api/admin/admin-calls.ts";
 import type { AuthAdmin } from "../../../client/api/admin/auth-admin.ts";
 import type { ClusterAdmin, SnapshotOptions } from "../../../client/api/admin/cluster-admin.ts";
-import { explainOlderNode } from "../../../client/api/admin/space-requests.ts";
 import { isSignal } from "../../../client/api/arguments/checks.ts";
 import { checkNoOptions } from "../../../client/api/arguments/no-options.ts";
 import { traced } from "../../../client/api/traced.ts";
@@ -18,11 +17,6 @@ export function adminOver(port: ControlPort): ClusterAdmin {
   const admin = methodsOf(port, "admin", ADMIN_METHODS) as ClusterAdmin;
   return {
     ...admin,
-    space: (options) => admin.space(options).catch(explainOlderNode("space")),
-    compact: (options) => admin.compact(options).catch(explainOlderNode("compact")),
-    listKeys: (options) => admin.listKeys(options).catch(explainOlderNode("listKeys")),
-    describeKey: (key, options) =>
-      admin.describeKey(key, options).catch(explainOlderNode("describeKey")),
     downloadSnapshot: (options) => download(port, options),
   };
 }

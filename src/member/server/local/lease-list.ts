@@ -28,16 +28,6 @@ export function drawGuestId(system: LocalSystem): string {
   return `g${system.drawName().slice(1)}y`;
 }
 
-/** Whether a guest ID was drawn by version 0.2.0 or 0.3.0. */
-export function isOlderGuestId(id: string): boolean {
-  return /^g?[0-9a-f]{16}$/.test(id);
-}
-
-/** Whether a guest ID was drawn by a version before 0.6.0, which cannot apply a counter's addition. */
-export function predatesCounters(id: string): boolean {
-  return isOlderGuestId(id) || id.endsWith("x");
-}
-
 /** Identifies the process that wrote a lease list. */
 export interface ListHeader {
   readonly pid: number;

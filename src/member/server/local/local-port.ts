@@ -16,8 +16,6 @@ export interface LocalPortOptions extends Omit<ServingOptions, "callers" | "secu
   readonly lockDirectory: string;
   readonly system: LocalSystem;
   readonly control?: ControlPort | undefined;
-  /** Called before a new connection is served. */
-  readonly onConnection: () => void;
   /** Called when a guest process's connection closes, whether or not the process has exited. */
   readonly onGone: () => void;
 }
@@ -100,7 +98,6 @@ export class LocalPort {
 
   #accept(socket: Socket): void {
     socket.unref();
-    this.#options.onConnection();
     this.#connections += 1;
     // Connections are keyed by remote address, which Unix sockets lack, so make one up.
     Object.defineProperty(socket, "remoteAddress", { value: "local" });

@@ -1,13 +1,16 @@
 import { resolve } from "node:path";
+import { isEngineError } from "../../../base/errors.ts";
 import { LOCK_NAME } from "../../../store/storage/directory/data-directory.ts";
 import { localSystem } from "../../../store/storage/node/local-system.ts";
 import { nodeClock } from "../../../store/storage/node/node-clock.ts";
+import { errnoOf } from "../../../store/storage/storage-errors.ts";
 import { ForwardingNode } from "../../node/clients/forwarding-node.ts";
 import type { ControlPort } from "../control/control-calls.ts";
 import { nodeClient, sharedPeersOf } from "../node-client.ts";
 import type { StartedKvNode } from "../started-kv-node.ts";
 import { DeadGuests } from "./dead-guests.ts";
 import { LocalPort } from "./local-port.ts";
+import { refuseOldProcesses } from "./old-processes.ts";
 import { RenewalRelay } from "./standby/renewal-relay.ts";
 
 /** Leaves time for another attempt, if the leader has gone silent. */
@@ -37,6 +40,7 @@ export async function openLocalPort(
   const revoke = (id: number): Promise<unknown> => client.execute({ kind: "leaseRevoke", id });
   const isAlone = (): boolean => node.isOnlyMember;
   const guests = new DeadGuests({ lockDirectory, revoke, isAlone, logger, system });
+  let lastRefusal: string | undefined;
   const port = new LocalPort({
     node: new ForwardingNode(node, client, nodeClock, () => sharedPeersOf(node, security)),
     admin: node.driver,
@@ -44,11 +48,15 @@ export async function openLocalPort(
     lockDirectory,
     system,
     control,
-    onConnection: () => {
-      // Lease lists from version 0.2.0 do not record which directory they came from, so we must see
-      // their owners while they are alive.
-      if (monitor?.guestConnected()) guests.look();
-    },
+    checkArrival: () =>
+      refuseOldProcesses(path, lockDirectory, system).catch((error: unknown) => {
+        // A directory that cannot be listed shows no old process, and must not stop the others.
+        if (!isEngineError(error) && errnoOf(error) !== undefined) return;
+        if (!isEngineError(error, "VERSION_MISMATCH")) throw error;
+        if (error.message !== lastRefusal) logger.error(`refused a process: ${error.message}`);
+        lastRefusal = error.message;
+        throw error;
+      }),
     onGone: () => guests.look(),
     onBug: (error, method) =>
       logger.error(`${method} failed because of a bug in d-engine`, { error }),

@@ -5,7 +5,7 @@ import { guestEnding, type ListHeader, leasesEnding, readLeaseList } from "./lea
 
 /** A process that uses a shared directory. */
 export interface Sharer extends Pick<ListHeader, "listens" | "backsUp" | "lostSettings"> {
-  /** The text that the process gave to `Presence.introduce`. Version 0.2.0 records none. */
+  /** The text that the process gave to `Presence.introduce`. */
   readonly label: string | undefined;
   /** Whether the process has said that it takes over when the host exits. */
   readonly isCandidate: boolean;

@@ -67,6 +67,8 @@ export interface ServingOptions {
    * @defaultValue identifies callers by their token
    */
   readonly callers?: Pick<Callers, "of">;
+  /** See `MemberServicesSetup.checkArrival`. @internal */
+  readonly checkArrival?: (() => Promise<void>) | undefined;
   /** Rate-limits password checks and counts them for the node's metrics. */
   readonly attempts?: Attempts;
   /**
@@ -185,9 +187,9 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
   const callers = options.callers ?? new Callers(tokens);
   const attempts = options.attempts ?? new Attempts(nowMs);
   const tokenLifetimeMs = options.tokenLifetimeMs ?? TOKEN_LIFETIME_MS;
-  const { node, admin, instances, founding } = options;
+  const { node, admin, instances, founding, checkArrival } = options;
   const member = new MemberServices({
-    node,
+    ...{ node, admin, instances, founding, checkArrival },
     clock: nodeClock,
     limits,
     ownAddress,
@@ -195,10 +197,7 @@ export function serveNode(options: ServingOptions, ownAddress: OwnAddress): Serv
     watchMetrics: metrics,
     onTooMany: ports.events.tooManyOpen,
     answers,
-    instances,
-    admin,
     secret: options.security?.secret,
-    founding,
   });
   const relay = memberRelay(
     node,

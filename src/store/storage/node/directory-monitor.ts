@@ -8,7 +8,6 @@ import { IDENTITY_NAME } from "../directory/identity-file.ts";
 import type { DirectoryLock, WatchedStore } from "../file-system.ts";
 import { atExit } from "./at-exit.ts";
 import { type HeldLock, removeHolderSync } from "./held-lock.ts";
-import { ensureLegacyHolder, updateLegacyHolder } from "./legacy-holder.ts";
 import { nodeClock } from "./node-clock.ts";
 import { lostError, type PinnedDirectory } from "./pinned-directory.ts";
 import type { PinnedFileSystem } from "./pinned-file-system.ts";
@@ -47,7 +46,6 @@ export class DirectoryMonitor implements DirectoryLock {
   #timer: Timer | undefined;
   #repairing: Promise<void> | undefined;
   #hasWarned = false;
-  #hasLegacyGuest = false;
   #released: Promise<void> | undefined;
 
   constructor(setup: MonitorSetup) {
@@ -83,16 +81,6 @@ export class DirectoryMonitor implements DirectoryLock {
   /** Runs `repair` after each check, once the lock is known to be intact. */
   addRepair(repair: () => Promise<unknown>): void {
     this.#repairs.add(repair);
-  }
-
-  /**
-   * Call this before serving a newly connected guest process. Returns whether any guest runs
-   * version 0.2.0.
-   */
-  guestConnected(): boolean {
-    if (this.#released !== undefined) return false;
-    this.#hasLegacyGuest = updateLegacyHolder(this.#setup.directory);
-    return this.#hasLegacyGuest;
   }
 
   /** Stops the store. A `DATA_DIR_LOST` error also stops the guest processes that use it. */
@@ -133,8 +121,6 @@ export class DirectoryMonitor implements DirectoryLock {
       this.#check();
       if (this.#failure !== undefined) return;
       this.#schedule();
-      // A guest process that is waiting for a slow startup to finish has not connected yet.
-      if (this.#hasLegacyGuest || this.#store === undefined) this.guestConnected();
       this.#repairing ??= this.#repair().finally(() => {
         this.#repairing = undefined;
       });
@@ -169,7 +155,6 @@ export class DirectoryMonitor implements DirectoryLock {
       if (typeof state === "object") return this.fail(takenError(directory.path, state.takenBy));
       if (state === "restored") {
         logger.warn(`files in ${lockDirectory} were deleted while in use, and have been restored`);
-        if (this.#store !== undefined) ensureLegacyHolder(directory);
       }
       for (const repair of this.#repairs) await repair();
       this.#hasWarned = false;

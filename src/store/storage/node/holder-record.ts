@@ -5,16 +5,13 @@ import type { Machine } from "./this-machine.ts";
 
 /*
  * The holder of a directory lock describes itself in `lock/holder`, one line of JSON that it
- * replaces at every heartbeat. Version 0.2.0 uses `lock/holder.json` instead, which made file
- * watchers restart the program. We read both, and keep a copy of our record under the old name
- * (`legacy-holder.ts`).
+ * replaces at every heartbeat. Version 0.2.0 uses `lock/holder.json` instead. That
+ * record is still read, so that such a holder on another machine is not taken for dead.
  */
 export const HOLDER_NAME = "holder";
-export const LEGACY_HOLDER_NAME = "holder.json";
+const LEGACY_HOLDER_NAME = "holder.json";
 
 export interface HolderFields {
-  /** The machine's ID, as version 0.2.0 computes it. */
-  readonly id: string;
   /** The name of the machine. */
   readonly name: string;
   readonly pid: number;
@@ -32,14 +29,16 @@ export interface HolderFields {
   readonly directory: string | undefined;
   /** Whether the holder has a `flock(2)` on the data directory. */
   readonly flock: boolean;
-  /** Whether the holder sees a file system that only one machine can mount. Older versions do not say. */
+  /** Whether the holder sees a file system that only one machine can mount. Versions before 0.6.0 do not say. */
   readonly localDisk?: boolean;
-  /** Whether the holder's node honors renewal files. Versions before 0.4.0 lack this field. */
+  /** Always true. Version 0.6.0 writes no renewal files for a holder without it. */
   readonly readsRenewalFiles: boolean;
 }
 
 /** A record as read from disk. Any field may be missing, for example after a power loss. */
 export interface HolderRecord extends Partial<HolderFields> {
+  /** The machine's ID in a record of version 0.2.0. */
+  readonly id?: string;
   readonly text: string;
   /** The time of the last heartbeat, on the file system's clock. A resting holder sets it far ahead. */
   readonly changedMs: number;
@@ -55,8 +54,9 @@ export async function readRecords(
 ): Promise<readonly HolderRecord[]> {
   const own = await readRecord(`${lockDirectory}/${HOLDER_NAME}`, system);
   const legacy = await readRecord(`${lockDirectory}/${LEGACY_HOLDER_NAME}`, system);
-  const isOurCopy = legacy?.lock !== undefined;
-  return [own, isOurCopy ? undefined : legacy].filter((record) => record !== undefined);
+  // Versions 0.3.0 to 0.6.0 leave a copy of their own record there.
+  const isCopy = legacy?.lock !== undefined;
+  return [own, isCopy ? undefined : legacy].filter((record) => record !== undefined);
 }
 
 /**
@@ -80,8 +80,7 @@ export function lastSignOfLifeMs(record: HolderRecord, { clock }: LocalSystem): 
 const clockSkewMsMax = 60 * 60_000;
 
 export function isFromMachine(record: HolderRecord, machine: Machine): boolean {
-  if (record.machine !== undefined) return record.machine === machine.id;
-  return record.id === (machine.legacyId ?? machine.id);
+  return (record.machine ?? record.id) === machine.id;
 }
 
 /** Whether the record was written on this machine, but for another directory. */
@@ -108,7 +107,7 @@ async function readRecord(path: string, system: LocalSystem): Promise<HolderReco
   }
 }
 
-export function parseRecord(text: string): Partial<HolderFields> {
+function parseRecord(text: string): Partial<HolderFields> {
   try {
     return { ...(JSON.parse(text) as Partial<HolderFields>) };
   } catch {

@@ -66,7 +66,6 @@ export class LockHeartbeat {
     this.#directory = directory;
     this.#path = `${directory}/${HOLDER_NAME}`;
     this.#fields = {
-      id: machine.legacyId ?? machine.id,
       name: machine.name,
       pid: system.pid,
       program: programName(),

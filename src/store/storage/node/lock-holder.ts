@@ -32,6 +32,8 @@ export interface LockHolder {
   readonly silentMs: number;
   /** Whether the process actually holds another directory, from which this directory was copied. */
   readonly isOfOriginal?: boolean;
+  /** Set if the process runs a release before 0.6.0. */
+  readonly isOld?: true;
 }
 
 /** Returns the holder of a directory's lock, or the last holder if it was killed. */
@@ -46,11 +48,6 @@ export async function lockHolder(
   );
 }
 
-/** A lock holder that is known to be alive. */
-export interface LivingHolder extends LockHolder {
-  readonly readsRenewalFiles: boolean;
-}
-
 /**
  * Like `lockHolder`, but returns `undefined` if the holder has died. The kernel accepts connections
  * for a holder that is suspended or starved, so this needs no response from it.
@@ -58,14 +55,13 @@ export interface LivingHolder extends LockHolder {
 export async function livingHolder(
   lockDirectory: string,
   system: LocalSystem,
-): Promise<LivingHolder | undefined> {
+): Promise<LockHolder | undefined> {
   const { record, sockets = [] } = (await currentRecord(lockDirectory, system)) ?? {};
   const holder = await describeHolder(lockDirectory, record, system);
   if (holder === undefined || holder.isOfOriginal) return undefined;
   for (const name of sockets) {
     const state = await probeSocket(`${lockDirectory}/${name}`, system);
-    if (state === "alive" || state === "unknown")
-      return { ...holder, readsRenewalFiles: record?.readsRenewalFiles === true };
+    if (state === "alive" || state === "unknown") return holder;
   }
   return undefined;
 }
@@ -108,6 +104,7 @@ async function describeHolder(
     sinceMs: record.sinceMs,
     silentMs: Math.max(0, system.clock.wallMs() - aliveMs),
     isOfOriginal: isCopied(record, machine, system),
+    ...(record.localDisk === undefined && { isOld: true }),
   };
 }
 
@@ -152,15 +149,6 @@ export async function awaitHolderExit(
   signal.throwIfAborted();
   const first = (kind: HolderExit["kind"]) => exits.find((exit) => exit?.kind === kind);
   return first("lost") ?? first("damaged") ?? first("left") ?? { kind: "absent" };
-}
-
-/** Like `awaitHolderExit`, but discards the result. */
-export async function lockFreed(
-  lockDirectory: string,
-  signal: AbortSignal,
-  system: LocalSystem = localSystem,
-): Promise<void> {
-  await awaitHolderExit(lockDirectory, signal, system);
 }
 
 /**

@@ -8,7 +8,6 @@ import type { FileHandle, FileSystem, OpenFileOptions } from "../file-system.ts"
 import { errnoOf, isMissing } from "../storage-errors.ts";
 import { bestEffort } from "./at-exit.ts";
 import type { FileLink } from "./file-link.ts";
-import { ensureLegacyHolder } from "./legacy-holder.ts";
 import { type NodeFileHandle, nodeFileSystem, openNodeFile } from "./node-file-system.ts";
 import type { PinnedDirectory } from "./pinned-directory.ts";
 import { replaceFileSync } from "./replace-file.ts";
@@ -72,7 +71,6 @@ export class PinnedFileSystem implements Omit<FileSystem, "lock"> {
 
   /** Adds the files that other programs look for in a directory that holds a store. */
   addCompanionFiles(): void {
-    ensureLegacyHolder(this.#directory);
     ensureGitIgnore(this.#directory);
   }
 

@@ -1,5 +1,5 @@
 import { mkdirSync } from "node:fs";
-import { hostname, uptime } from "node:os";
+import { hostname } from "node:os";
 import { filesSync } from "../../../platform/threads/files-sync.ts";
 import { errnoOf, isResourceShortage } from "../storage-errors.ts";
 import { bestEffort } from "./at-exit.ts";
@@ -10,8 +10,6 @@ export interface Machine {
   /** Stays the same when the host name or the clock changes. */
   readonly id: string;
   readonly name: string;
-  /** The ID by which version 0.2.0 recognizes this machine, if it differs from `id`. */
-  readonly legacyId?: string;
 }
 
 export async function thisMachine(system: LocalSystem = localSystem): Promise<Machine> {
@@ -20,9 +18,8 @@ export async function thisMachine(system: LocalSystem = localSystem): Promise<Ma
   // Any Unix may have a /proc. On Windows, that path would be a folder that any user can create.
   const bootId = sharedTemp === undefined ? undefined : await readBootId(system);
   if (bootId !== undefined) return { id: bootId, name };
-  const bootedMinute = Math.round((system.clock.wallMs() / 1_000 - uptime()) / 60);
   const marker = sharedTemp && markerId(`${sharedTemp}/d-engine-machine`);
-  return { id: marker ?? name, name, legacyId: `${name} ${bootedMinute}` };
+  return { id: marker ?? name, name };
 }
 
 async function readBootId({ files }: LocalSystem): Promise<string | undefined> {

@@ -25,8 +25,6 @@ export interface FrameConnectionSetup {
   readonly clock: Clock;
   /** Called when the connection takes no more calls, before its calls fail. */
   readonly onEnd: () => void;
-  /** Called with the calls, none of which was sent, if the host accepts no frames. */
-  readonly onDeclined: (calls: readonly FrameCall[]) => void;
 }
 
 /**
@@ -257,16 +255,7 @@ export class FrameConnection {
   }
 
   #broke(why: string): void {
-    if (this.#state !== "greeting") {
-      this.#end(this.#state === "connecting" ? `no connection: ${why}` : why, "lost");
-      return;
-    }
-    const calls = this.#calls;
-    this.#queued.clear();
-    for (const { onAbort, options } of calls)
-      if (onAbort !== undefined) options.signal?.removeEventListener("abort", onAbort);
-    this.#end(why, "lost");
-    this.#setup.onDeclined(calls);
+    this.#end(this.#state === "connecting" ? `no connection: ${why}` : why, "lost");
   }
 
   #end(why: string, kindIfSent: "lost" | "unreachable"): void {

@@ -7,7 +7,7 @@ import type {
   TransportRequest,
   TransportRequestOf,
 } from "../../../../client/protocol/client-transport.ts";
-import type { FrameCall, FrameRequest } from "./frame-call.ts";
+import type { FrameRequest } from "./frame-call.ts";
 import { FrameConnection } from "./frame-connection.ts";
 
 export interface FrameTransportSetup {
@@ -16,21 +16,16 @@ export interface FrameTransportSetup {
   /** Returns the `unix:PATH` to connect to now. */
   readonly placeOf: (endpoint: string) => string;
   readonly clock: Clock;
-  /** Carries streams and other calls, and all calls to a host that accepts no frames. */
+  /** Carries streams and other calls. */
   readonly grpc: ClientTransport;
 }
-
-/** A host that has declined frames is asked again after this long. It may have been overloaded. */
-const declinedMs = 60_000;
 
 /** A guest's transport. It sends writes, gets and queries as frames, and the rest over gRPC. */
 export class FrameTransport implements ClientTransport {
   readonly #setup: FrameTransportSetup;
   readonly open: ClientTransport["open"];
   #connection: FrameConnection | undefined;
-  #declinedUntilMs = Number.NEGATIVE_INFINITY;
-  /** Writes in flight over gRPC. Frames could overtake them. */
-  #grpcWrites = 0;
+  #isClosed = false;
   #endMs: number | undefined;
 
   constructor(setup: FrameTransportSetup) {
@@ -48,14 +43,14 @@ export class FrameTransport implements ClientTransport {
     const fits = kind === "read" ? request.keys.length === 1 : kind === "write" || kind === "query";
     const connection = fits ? (this.#connection ?? this.#connect()) : undefined;
     const answer =
-      connection?.call(request as FrameRequest, options) ?? this.#callGrpc(request, options);
+      connection?.call(request as FrameRequest, options) ??
+      this.#setup.grpc.call(this.#setup.endpoint, request, options);
     if (this.#endMs !== undefined) connection?.endCallsBy(this.#endMs);
     // The response has the request's kind, but the compiler cannot infer that.
     return answer as Promise<TransportAnswer<Method>>;
   }
 
   prepare(): void {
-    this.#declinedUntilMs = Number.NEGATIVE_INFINITY;
     if (this.#connection === undefined) this.#connect();
   }
 
@@ -77,14 +72,14 @@ export class FrameTransport implements ClientTransport {
   }
 
   close(): Promise<void> {
-    this.#declinedUntilMs = Number.POSITIVE_INFINITY;
+    this.#isClosed = true;
     this.#connection?.close();
     return this.#setup.grpc.close();
   }
 
   #connect(): FrameConnection | undefined {
     const { endpoint, placeOf, clock } = this.#setup;
-    if (this.#grpcWrites > 0 || clock.nowMs() < this.#declinedUntilMs) return undefined;
+    if (this.#isClosed) return undefined;
     this.#connection = new FrameConnection({
       address: endpoint,
       path: placeOf(endpoint).slice("unix:".length),
@@ -92,26 +87,7 @@ export class FrameTransport implements ClientTransport {
       onEnd: () => {
         this.#connection = undefined;
       },
-      onDeclined: (calls) => this.#fallBack(calls),
     });
     return this.#connection;
-  }
-
-  #fallBack(calls: readonly FrameCall[]): void {
-    const nowMs = this.#setup.clock.nowMs();
-    this.#declinedUntilMs = nowMs + declinedMs;
-    for (const { request, options, deadlineMs, settle } of calls)
-      settle(this.#callGrpc(request, { ...options, timeoutMs: Math.max(1, deadlineMs - nowMs) }));
-  }
-
-  #callGrpc(request: TransportRequest, options: TransportCallOptions): Promise<TransportAnswer> {
-    const { grpc, endpoint } = this.#setup;
-    const answer = grpc.call(endpoint, request, options);
-    if (request.kind !== "write") return answer;
-    this.#grpcWrites += 1;
-    void answer.then(() => {
-      this.#grpcWrites -= 1;
-    });
-    return answer;
   }
 }

@@ -10,7 +10,6 @@ import { filesSync } from "../../../../platform/threads/files-sync.ts";
 import { bestEffort } from "../../../../store/storage/node/at-exit.ts";
 import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
 import {
-  BUSY_NAME,
   type RenewalFile,
   receiptPath,
   renewalPath,
@@ -25,7 +24,7 @@ interface Pauses {
   readonly pausedUntilMs: number;
 }
 
-export interface DirectoryStandbySetup extends Omit<StandbyThreadSetup, "busyPath"> {
+export interface DirectoryStandbySetup extends StandbyThreadSetup {
   readonly lockDirectory: string;
   /** The times in which a host was starting or blocked. */
   readonly pauses?: readonly Pauses[];
@@ -130,8 +129,7 @@ export class DirectoryStandby implements Standby {
     this.#outlasting.set(file, isSecondary);
     if (this.#thread !== undefined) this.#thread.add(file);
     else if (!isSecondary) {
-      const busyPath = `${this.#setup.lockDirectory}/${BUSY_NAME}`;
-      this.#thread = new StandbyThread({ ...this.#setup, busyPath });
+      this.#thread = new StandbyThread(this.#setup);
       for (const one of this.#outlasting.keys()) this.#thread.add(one);
     }
   }

@@ -2,11 +2,9 @@ import type * as Fs from "node:fs";
 
 /*
  * A process whose renewal cannot reach the log writes the time to `lock/LEASE.renewal` instead. The host
- * looks at that file before it expires the lease (rule: standby-renewals). A host whose event loop is
- * blocked writes the time to `lock/busy`, without which guests of 0.4.0 and 0.5.0 write no such file.
+ * looks at that file before it expires the lease (rule: standby-renewals).
  * Readers only compare these texts with earlier ones.
  */
-export const BUSY_NAME = "busy";
 
 export function renewalPath(lockDirectory: string, lease: number): string {
   return `${lockDirectory}/${lease}.renewal`;

@@ -3,9 +3,7 @@ import type { Timer } from "../../../../base/ports/clock.ts";
 import { realTime } from "../../../../base/timing/real-time.ts";
 import { BLOCKED_MS_MAX } from "../../../../client/api/kv/standby.ts";
 import { fileThreads } from "../../../../platform/threads/file-calls.ts";
-import { filesSync } from "../../../../platform/threads/files-sync.ts";
 import { TASK_INTERVAL_MS } from "../../../../platform/threads/thread-program.ts";
-import { bestEffort } from "../../../../store/storage/node/at-exit.ts";
 import { nodeClock } from "../../../../store/storage/node/node-clock.ts";
 import { type RenewalFile, renewInFile, renewThroughMember, writeTime } from "./renewal-file.ts";
 
@@ -18,20 +16,16 @@ const timing = {
 };
 
 export interface StandbyThreadSetup {
-  readonly busyPath: string;
   /** Whether the host reads renewal files. */
   readonly isHonored: () => boolean;
   /** Whether the host is a member of a cluster, which passes them on to the leader. */
   readonly isRelayed?: () => boolean;
-  /** Whether other processes may rely on `busyPath`, because this one is a host without peers. */
-  readonly isLoneHost: () => boolean;
 }
 
 interface TaskData {
-  /** The lease to renew, or the path of the file that shows the host to be busy. */
-  readonly target: RenewalFile | string;
+  readonly target: RenewalFile;
   readonly timing: typeof timing;
-  /** When the main thread last ran, and the three flags of the setup as of then. */
+  /** When the main thread last ran, and the two flags of the setup as of then. */
   readonly state: BigInt64Array;
 }
 
@@ -46,19 +40,18 @@ export function monotonicMs(): number {
  */
 export class StandbyThread {
   readonly #setup: StandbyThreadSetup;
-  readonly #state = new BigInt64Array(new SharedArrayBuffer(32));
+  readonly #state = new BigInt64Array(new SharedArrayBuffer(24));
   readonly #release = fileThreads.hold(warnOfFailure);
   /** For each target, the function that ends its task. */
-  readonly #tasks = new Map<TaskData["target"], () => void>();
+  readonly #tasks = new Map<RenewalFile, () => void>();
   #timer: Timer | undefined;
 
   constructor(setup: StandbyThreadSetup) {
     this.#setup = setup;
     this.#beat();
-    this.add(setup.busyPath);
   }
 
-  add(target: TaskData["target"]): void {
+  add(target: RenewalFile): void {
     const source = `(${standIn}).bind(undefined, ${writeTime}, ${renewInFile}, ${renewThroughMember})`;
     const data: TaskData = { target, timing, state: this.#state };
     this.#tasks.set(target, fileThreads.repeat({ source, data }));
@@ -76,14 +69,10 @@ export class StandbyThread {
   }
 
   #beat(): void {
-    const { busyPath, isHonored, isLoneHost, isRelayed } = this.#setup;
-    const nowMs = monotonicMs();
-    const lastMs = Number(Atomics.exchange(this.#state, 0, BigInt(nowMs)));
+    const { isHonored, isRelayed } = this.#setup;
+    Atomics.store(this.#state, 0, BigInt(monotonicMs()));
     Atomics.store(this.#state, 1, BigInt(isHonored()));
-    Atomics.store(this.#state, 3, BigInt(isRelayed?.() === true));
-    const wasLoneHost = Atomics.exchange(this.#state, 2, BigInt(isLoneHost())) === 1n;
-    if (wasLoneHost && nowMs - lastMs >= timing.blockedMs)
-      bestEffort(() => filesSync.rm(busyPath, { force: true }));
+    Atomics.store(this.#state, 2, BigInt(isRelayed?.() === true));
     this.#timer = nodeClock.setTimer(timing.intervalMs, () => this.#beat());
   }
 }
@@ -110,11 +99,9 @@ function standIn(
   const nowMs = Number(hrtime.bigint() / BigInt(1e6));
   const blockedMs = nowMs - Number(Atomics.load(state, 0));
   if (blockedMs < timing.blockedMs || blockedMs > timing.blockedMsMax) return;
-  if (typeof target === "string") {
-    if (Atomics.load(state, 2)) write(fs, target, nowMs);
-  } else if (Atomics.load(state, 1)) {
+  if (Atomics.load(state, 1)) {
     renew(target, write.bind(undefined, fs), () => Number(hrtime.bigint() / BigInt(1e6)));
-  } else if (Atomics.load(state, 3)) {
+  } else if (Atomics.load(state, 2)) {
     relay(fs, target, write.bind(undefined, fs), () => Number(hrtime.bigint() / BigInt(1e6)));
   }
 }
