@@ -79,12 +79,8 @@ function outcome(
 
 function jsonReport(report: RepairReport, { salvaged, keptIn }: Done): object {
   const { nodeId, state, lost, damages, affected, ...others } = report;
-  const { checkpoint, snapshots, readable, commitIndex } = report;
-  const isJustRestored = snapshots.length === 0 && readable.length === 0 && commitIndex === 0;
   return {
     ...others,
-    // Up to 0.4.0, a restore wrote a snapshot, so scripts that check a restore look here.
-    ...(checkpoint && isJustRestored && { snapshots: [checkpoint] }),
     nodeId: nodeId ?? null,
     damages: damages.map(({ file, offset, what }) => ({ file, offset: offset ?? null, what })),
     ...(affected && {

@@ -210,48 +210,6 @@ export interface RunScheduleAnswer {
   readonly process: ProcessEntry | null;
 }
 
-/** A job queue; times are milliseconds since the epoch. */
-export interface JobQueueEntry {
-  readonly name: string;
-  readonly paused: boolean;
-  readonly counts: Readonly<
-    Record<"waiting" | "delayed" | "active" | "completed" | "failed", number>
-  >;
-  readonly workers: number;
-  readonly oldestWaitingAt: number | null;
-}
-
-/** A running or failed job. */
-export interface JobEntry {
-  readonly id: string;
-  /** The start of the job's data, as JSON. */
-  readonly data: string;
-  readonly attempts: number;
-  readonly attemptsMax: number;
-  readonly startedAt: number | null;
-  readonly finishedAt: number | null;
-  /** The process that is running the job. */
-  readonly process: ProcessEntry | null;
-  /** The start of the last error's name and message. */
-  readonly error: string | null;
-}
-
-/** Response of `/api/queues`. */
-export interface QueuesAnswer {
-  readonly queues: readonly JobQueueEntry[];
-  /** Whether the list of queues was truncated. */
-  readonly more: boolean;
-  /** The jobs of one queue; `null` if there are no queues. */
-  readonly selected: {
-    readonly name: string;
-    readonly active: readonly JobEntry[];
-    /** Newest first. */
-    readonly failed: readonly JobEntry[];
-    /** The `after` that selects the next page of failed jobs. */
-    readonly next: string | null;
-  } | null;
-}
-
 /** Response of a call that changes state. */
 export interface ChangeAnswer {
   /** False if the call had no effect. */

@@ -51,7 +51,7 @@ export interface FolderEntry {
   readonly keys: number;
 }
 
-/** Absent for a key that does not expire, and from a host that is older than 0.4.0. */
+/** Absent for a key that does not expire. */
 export interface Expiring {
   readonly expiresInMs?: number;
 }

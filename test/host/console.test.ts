@@ -4,7 +4,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { callsOf } from "../../src/console/api/calls.ts";
-import type { QueuesAnswer } from "../../src/console/api-types.ts";
 import type { Overview } from "../../src/console/cluster/overview.ts";
 import { schedule, tryLock } from "../../src/coordination/index.ts";
 import type { EmbeddedEngine } from "../../src/index.ts";
@@ -139,19 +138,9 @@ describe("the console without authentication", () => {
   it("pages through failed jobs, and retries one through a follower", async () => {
     await using client = leader.client();
     const jobs = queue(client, "mails");
-    await addFailed(
-      jobs,
-      Array.from({ length: 26 }, (_, at) => `job${at}`),
-    );
+    await addFailed(jobs, ["job0"]);
     const call = async (path: string, fields: object) =>
       (await consoleCall(follower.adminAddress, path, fields)).body;
-    await expect
-      .poll(() => call("queues", {}))
-      .toMatchObject({ queues: [{ counts: { failed: 26 } }] });
-    const { selected } = (await call("queues", {})) as unknown as QueuesAnswer;
-    expect(await call("queues", { name: "mails", after: selected?.next })).toMatchObject({
-      selected: { failed: [{ id: "job0", error: "Error: no luck" }], next: null },
-    });
     const leases = await client.leases();
     expect(await call("retry-job", { name: "mails", id: "job0" })).toEqual({ changed: true });
     expect((await jobs.get("job0"))?.state).toBe("waiting");
@@ -181,7 +170,6 @@ const CALLS: Readonly<Record<string, readonly ["open" | "user" | "keys" | "root"
   locks: ["root", {}],
   "break-lock": ["root", { kind: "lock", name: "none", token: 1 }],
   schedules: ["root", {}],
-  queues: ["root", {}],
   "queue-list": ["root", {}],
   queue: ["root", job],
   "queue-history": ["root", job],

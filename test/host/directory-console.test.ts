@@ -44,7 +44,7 @@ describe("d-engine console", () => {
     const key = base64("key");
     expect(await call("put", { key, modRevision: 0 })).toMatchObject({ status: 403 });
     expect(await call("retry-job", { name: "a", id: "1" })).toMatchObject({ status: 403 });
-    expect((await call("queues")).body).toEqual({ queues: [], more: false, selected: null });
+    expect(await call("queue-list")).toMatchObject({ status: 200 });
 
     await using engine = await SharedEngine.start(dataDir, small);
     expect(engine.host?.isSelf).toBe(true);

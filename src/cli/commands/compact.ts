@@ -1,5 +1,4 @@
 import type { Command } from "commander";
-import { isEngineError } from "../../base/errors.ts";
 import type { Compacted, CompactOptions } from "../../client/api/admin/space-types.ts";
 import type { CliIo } from "../cli-io.ts";
 import { EXIT, type ExitCode } from "../exit-codes.ts";
@@ -45,29 +44,9 @@ async function compact(
   options: RemoteOptions,
   io: CliIo,
 ): Promise<ExitCode> {
-  const { revision } = asked;
-  const result = await withClientAndAdmin(options, async (client, admin) => {
-    if (revision === undefined) return await admin.compact(asked);
-    // With a revision, only the history decides the exit code, as it did up to 0.3.0.
-    await client.compact(revision);
-    return await admin.compact(asked).catch((error: unknown) => {
-      if (!isEngineError(error)) throw error;
-      io.err(
-        `d-engine: the history is compacted, but returning disk space failed: ${error.message}`,
-      );
-    });
-  });
-  const oldestRevision = revision ?? result?.oldestRevision;
-  if (options.json) {
-    io.out(`${JSON.stringify({ ...result, oldestRevision })}\n`);
-    return EXIT.ok;
-  }
-  io.out(`ok, the oldest revision is ${oldestRevision}\n`);
-  for (const line of result === undefined ? [] : sizeLines(result)) {
-    // Scripts that give a revision may rely on the single line that stdout has always had.
-    if (revision === undefined) io.out(`${line}\n`);
-    else io.err(`d-engine: ${line}`);
-  }
+  const result = await withClientAndAdmin(options, (_, admin) => admin.compact(asked));
+  const lines = [`ok, the oldest revision is ${result.oldestRevision}`, ...sizeLines(result)];
+  io.out(`${options.json ? JSON.stringify(result) : lines.join("\n")}\n`);
   return EXIT.ok;
 }
 

@@ -52,8 +52,7 @@ export function addLocksCommand(program: Command, io: CliIo, finish: Finish): vo
   const release = locks
     .command("release")
     .description("take a lock, permit or leadership away from its holder")
-    .usage("[options] <name>")
-    .argument("[name]", "name of the lock, semaphore or election")
+    .argument("<name>", "name of the lock, semaphore or election")
     .addOption(new Option("--kind <kind>", "release only this kind").choices(LOCK_KINDS))
     .addOption(
       new Option("--fencing-token <token>", "release only the holder with this token").argParser(
@@ -62,11 +61,9 @@ export function addLocksCommand(program: Command, io: CliIo, finish: Finish): vo
     );
   addRemoteOptions(release)
     .addHelpText("after", RELEASE_HELP)
-    .action((name: string | undefined) => {
+    .action((name: string) => {
       // The parent command parses the connection flags, wherever they stand.
       const options = release.optsWithGlobals<ReleaseOptions>();
-      // Without a name, "release" is the prefix of a listing, as it was before 0.4.0.
-      if (name === undefined) return list("release", options);
       return finish("writes", options, () => releaseLock(name, options, io));
     });
 }
@@ -82,14 +79,11 @@ export function addSchedulesCommand(program: Command, io: CliIo, finish: Finish)
     )
     .command("run")
     .description("start one extra run of a schedule now")
-    .usage("[options] <name>")
-    .argument("[name]", "name of the schedule");
+    .argument("<name>", "name of the schedule");
   addRemoteOptions(run)
     .addHelpText("after", RUN_HELP)
-    .action((name: string | undefined) => {
+    .action((name: string) => {
       const options = run.optsWithGlobals<RemoteOptions>();
-      // Without a name, "run" is the prefix of a listing, as it was before 0.4.0.
-      if (name === undefined) return list("run", options);
       return finish("writes", options, () => runSchedule(name, options, io));
     });
 }

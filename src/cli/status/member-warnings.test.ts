@@ -26,11 +26,6 @@ it.each([
     says: [/^authentication is enabled, but node 3 has no cluster_secret/],
   },
   {
-    name: "does not assume that an older version has a secret",
-    reports: [node(1, { version: "0.2.0" }), node(3, lacks)],
-    says: [],
-  },
-  {
     name: "does not compare the secrets of different clusters",
     reports: [node(1, { clusterId: "a" }), node(3, { ...lacks, clusterId: "b" })],
     says: [/^the nodes belong to different clusters/],

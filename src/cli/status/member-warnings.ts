@@ -3,8 +3,6 @@ import { noClusterSecretWarning } from "../../client/api/admin/cluster-secret-wa
 
 /** Three default election timeouts. */
 const silentMsMin = 3_000;
-/** These versions do not report whether they have a secret. */
-const unreporting = /^0\.[12]\./;
 
 /** Names the nodes that have no cluster secret although they need one. */
 export function secretWarnings(reports: readonly NodeReport[]): readonly string[] {
@@ -18,7 +16,7 @@ export function secretWarnings(reports: readonly NodeReport[]): readonly string[
 function secretWarningsWithinCluster(reports: readonly NodeReport[]): readonly string[] {
   const lacking = reports.filter((report) => report.lacksClusterSecret);
   if (lacking.length === 0) return [];
-  const having = reports.filter((one) => !one.lacksClusterSecret && !unreporting.test(one.version));
+  const having = reports.filter((one) => !one.lacksClusterSecret);
   if (having.length > 0) {
     return [
       `${subject(lacking)} no cluster_secret, but ${subject(having)} one, so they refuse each ` +

@@ -43,7 +43,7 @@ export async function spaceStatus(
 ): Promise<SpaceStatus> {
   try {
     if (endpoint === undefined) return await filesStatus(options);
-    // A node that is older than 0.4.0, or not ours, does not tell.
+    // A node that is not ours does not tell.
     if (reports.every(({ space }) => space === undefined)) return { lines: [], json: {} };
     const asksForUsers = reports.some(({ authEnabled }) => authEnabled);
     return await nodeStatus(

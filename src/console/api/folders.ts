@@ -1,10 +1,9 @@
-import { isEngineError } from "../../base/errors.ts";
 import type { KeyDescription, KeyFolder } from "../../client/api/admin/space-types.ts";
 import type { Fields } from "../http/read-json.ts";
 import type { ExpiringKeyAnswer, FolderAnswer } from "../space-api-types.ts";
 import type { StoreContext } from "./call.ts";
 import { bytesOf, flagOf } from "./fields.ts";
-import { listKeys, readKey } from "./keys.ts";
+import { readKey } from "./keys.ts";
 
 const pageEntries = 50;
 
@@ -15,12 +14,7 @@ export async function listFolder(fields: Fields, context: StoreContext): Promise
     ...{ recursive: flagOf(fields, "recursive"), hideInternal: flagOf(fields, "hideInternal") },
     consistency: context.store.consistency,
   };
-  const listing = await context.withAdmin((admin) => admin.listKeys(options)).catch(unlessOlder);
-  if (listing === undefined) {
-    const page = await listKeys({ ...fields, limit: pageEntries }, context);
-    const { count } = await listKeys({ ...fields, after: "", limit: 1 }, context);
-    return { ...page, count };
-  }
+  const listing = await context.withAdmin((admin) => admin.listKeys(options));
   const { entries, keys, hiddenKeys, more, revision } = listing;
   return { entries: entries.map(entryOf), count: keys, hidden: hiddenKeys, more, revision };
 }
@@ -33,9 +27,9 @@ export async function readExpiringKey(
   const answer = await readKey(fields, context);
   if (answer.entry?.lease !== 0) return answer;
   const { consistency } = context.store;
-  const described = await context
-    .withAdmin((admin) => admin.describeKey(bytesOf(fields, "key"), { consistency }))
-    .catch(unlessOlder);
+  const described = await context.withAdmin((admin) =>
+    admin.describeKey(bytesOf(fields, "key"), { consistency }),
+  );
   const expiresInMs = described?.expiresInMs;
   return expiresInMs === undefined ? answer : { ...answer, expiresInMs };
 }
@@ -44,10 +38,4 @@ function entryOf(entry: KeyFolder | KeyDescription): FolderAnswer["entries"][num
   if (entry.kind === "folder") return { key: entry.key.toBase64(), keys: entry.keys };
   const { kind: _, key, valueStart, ...facts } = entry;
   return { ...facts, key: key.toBase64(), preview: valueStart.toBase64() };
-}
-
-/** The host of a directory may be older than 0.4.0, and know neither folders nor expiry. */
-function unlessOlder(error: unknown): undefined {
-  if (isEngineError(error, "UNIMPLEMENTED")) return undefined;
-  throw error;
 }

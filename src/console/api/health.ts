@@ -29,7 +29,7 @@ export async function readOverview(
     withAdmin((admin) => admin.space({ totalsOnly: true, timeoutMs })).then(
       ({ directory }) => directory?.totalBytes,
       (error: unknown) => {
-        // An older node does not tell, and one that does not respond is among the problems.
+        // A node that does not respond is among the problems.
         if (!isEngineError(error)) throw error;
         return undefined;
       },

@@ -13,11 +13,9 @@ import { readJobOutput } from "./job-output.ts";
 import { ownQueueName, queueOf, stateOf } from "./queue-fields.ts";
 import { listAllQueues, readHistory, readJobPage, readQueuePage } from "./queue-pages.ts";
 import { readFailureGroups, searchJobs } from "./queue-scans.ts";
-import { summarizeQueues } from "./queue-summary.ts";
 
 /** The calls that show and change job queues. */
 export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
-  ["/api/queues", answer("readOnly", summarizeQueues)],
   ["/api/queue-list", answer("readOnly", listAllQueues)],
   ["/api/queue", answer("readOnly", readQueuePage)],
   ["/api/queue-history", answer("readOnly", readHistory)],
@@ -31,7 +29,6 @@ export const QUEUE_CALLS: readonly (readonly [string, Call<StoreContext>])[] = [
   ["/api/remove-job", changeJob("remove")],
   ["/api/retry-jobs", changeJobs((jobs) => jobs.retryAll())],
   ["/api/run-jobs", changeJobs((jobs) => jobs.runAllNow())],
-  // These have their own paths: during a deploy, an older process would ignore a field and move all jobs.
   ["/api/end-backoffs", changeJobs((jobs) => jobs.runAllNow({ only: "backoff" }))],
   [
     "/api/retry-failure",

@@ -136,7 +136,7 @@ describe("compact", () => {
     await run("put", "c", "2");
     expect(await run("compact", String(first + 1))).toMatchObject({
       code: 0,
-      out: `ok, the oldest revision is ${first + 1}\n`,
+      out: expect.stringMatching(`^ok, the oldest revision is ${first + 1}\nthe directory of `),
     });
     expect((await run("get", "c", "--rev", String(first + 1))).out).toBe("2\n");
     const past = await run("get", "c", "--rev", String(first), "--json");

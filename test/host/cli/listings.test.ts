@@ -139,8 +139,7 @@ describe("locks and schedules with --endpoints", () => {
     const release = (...args: readonly string[]) => print("locks", "release", "release", ...args);
     expect(await release()).toMatchObject({ code: 1, err: expect.stringContaining("3 holders") });
     expect(await release("--kind", "lock")).toMatchObject({ code: 3, out: "" });
-    // Without a name, the word is a prefix, as in 0.3.0.
-    expect((await print("locks", "release")).out.match(/holds|leads/g)).toHaveLength(3);
+    expect((await print("locks", "release")).err).toContain("missing required argument");
 
     const released = await release("--fencing-token", `${permit!.token}`, "--json");
     expect(JSON.parse(released.out)).toMatchObject({ holder: { token: permit!.token } });

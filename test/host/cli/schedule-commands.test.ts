@@ -39,9 +39,11 @@ it("schedules run exits with 3 and says why nothing was started", async () => {
   expect([code, JSON.parse(out)]).toMatchObject([3, { started: false, reason: "notFound" }]);
 });
 
-it("schedules run without a name is a listing, which shows missed times", async () => {
-  expect((await run("schedules", "run")).out).toMatch(/MISSED.*\nrunaway .* 2020-01-02T03:00:00Z /);
-  const { schedules } = JSON.parse((await run("schedules", "run", "--json")).out);
+it("schedules shows missed times", async () => {
+  expect((await run("schedules", "runa")).out).toMatch(
+    /MISSED.*\nrunaway .* 2020-01-02T03:00:00Z /,
+  );
+  const { schedules } = JSON.parse((await run("schedules", "runa", "--json")).out);
   expect(schedules).toMatchObject([{ missedAt: "2020-01-02T03:00:00Z" }]);
 });
 

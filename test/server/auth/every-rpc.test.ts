@@ -191,7 +191,6 @@ const consoleRows: Readonly<Record<string, { right: Right; fields?: object; filt
   locks: { right: "root" },
   processes: { right: "root" },
   schedules: { right: "root" },
-  queues: { right: "root" },
   health: { right: { public: "leaves out what the caller may not read" } },
   folder: {
     right: "keys",
