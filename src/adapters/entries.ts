@@ -6,7 +6,7 @@ import type { EngineClient } from "../client/api/engine-client.ts";
 import type { TxnStep } from "../client/api/kv/txn-steps.ts";
 import type { KeyRecord } from "../client/api/watch-types.ts";
 import { hashedKey, hashedPrefix, isLong, isNested, keyOf } from "./entry-keys.ts";
-import { ExpiringWrites } from "./expiry.ts";
+import { expiryAt } from "./expiry.ts";
 import type { PrefixClaim } from "./prefix-claims.ts";
 import { removeAll } from "./remove-all.ts";
 
@@ -22,14 +22,12 @@ const pageKeys = 500;
 export class Entries {
   readonly #client: EngineClient;
   readonly #claim: PrefixClaim;
-  readonly #writes: ExpiringWrites;
   /** The end of the prefix that names normally repeat: a Keyv namespace and its colon. */
   readonly #scope: string;
 
   constructor(client: EngineClient, claim: PrefixClaim, scope = "") {
     this.#client = client;
     this.#claim = claim;
-    this.#writes = new ExpiringWrites(client);
     this.#scope = scope;
   }
 
@@ -91,26 +89,25 @@ export class Entries {
     const located = this.locate(name);
     const key = located instanceof Promise ? await located : located;
     const value = storedValue(key, name, text);
-    await this.#writes.until<unknown>(endsMs, (expiry) => {
-      if (also.length === 0) return this.#client.put(key, value, expiry);
-      return this.#client
+    const expiry = expiryAt(endsMs);
+    if (also.length === 0) await this.#client.put(key, value, expiry);
+    else {
+      await this.#client
         .txn()
         .then({ kind: "put", key, value, ...expiry }, ...also)
         .commit();
-    });
+    }
   }
 
   /** Like `set`, but does nothing unless the entry still holds `expected`. */
   async replace(name: string, expected: string, text: string, endsMs: number): Promise<void> {
     const located = this.locate(name);
     const key = located instanceof Promise ? await located : located;
-    await this.#writes.until(endsMs, (expiry) => {
-      return this.#client
-        .txn()
-        .if({ key, value: storedValue(key, name, expected) })
-        .then({ kind: "put", key, value: storedValue(key, name, text), ...expiry })
-        .commit();
-    });
+    await this.#client
+      .txn()
+      .if({ key, value: storedValue(key, name, expected) })
+      .then({ kind: "put", key, value: storedValue(key, name, text), ...expiryAt(endsMs) })
+      .commit();
   }
 
   /** Resolves to whether the entry existed. */

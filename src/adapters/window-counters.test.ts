@@ -47,11 +47,11 @@ describe("WindowCounters", () => {
     expect(await settled(clients[0]!.range({ prefix: "limits/" }))).toMatchObject({ count: 0 });
   });
 
-  it("counts beside a host that is too old for additions", async () => {
+  it("counts beside a leader that refuses additions", async () => {
     const { clients, counters, settled } = processes(1);
     const execute = clients[0]!.execute.bind(clients[0]);
     vi.spyOn(clients[0]!, "execute").mockImplementation(async (command, ...rest) => {
-      if (command.kind === "add") throw new EngineError("VERSION_MISMATCH", "too old");
+      if (command.kind === "add") throw new EngineError("VERSION_MISMATCH", "level 12");
       return await execute(command, ...rest);
     });
     const hits = [1, 1, 1].map((by) => counters[0]!.add("k", by, minuteMs));

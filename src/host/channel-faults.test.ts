@@ -72,21 +72,6 @@ it("keeps trying for a caller that has set a timeout", async () => {
   expect(await next(events)).toEqual(message(1));
 });
 
-it("reports a gap while an older node leads, and again once it has gone", async () => {
-  const { route, loseLinks, faulty, healthy } = await start();
-  const events = await faulty.subscribe();
-  route.handle = fail("INVALID_REQUEST");
-  loseLinks();
-  expect(await next(events)).toEqual(missed);
-  const refusal = { code: "VERSION_MISMATCH", outcome: "rejected" };
-  await expect(faulty.publish(1)).rejects.toMatchObject(refusal);
-  await expect(faulty.subscribe()).rejects.toMatchObject(refusal);
-  route.handle = (_action, send) => send();
-  expect(await next(events)).toEqual(missed);
-  await healthy.publish(2);
-  expect(await next(events)).toEqual(message(2));
-});
-
 it("keeps a subscription when another node fails for good", async () => {
   const { route, loseLinks, faulty } = await start();
   const events = await faulty.subscribe();

@@ -5,7 +5,6 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { setImmediate as turn } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { channelSecurity, GrpcCalls } from "../../src/client/index.ts";
 import { Http2Channel } from "../../src/wire/rpc/client/http2-channel.ts";
 
 const listen = `require("net").createServer().listen({ port: 0, host: "127.0.0.1", backlog: 1 },
@@ -47,13 +46,4 @@ it("aborts its connection attempts on close and starts no new ones", async () =>
   await expect.poll(() => begun[0]?.closed).toBe(true);
   for (let turns = 0; turns < 100; turns++) await turn();
   expect(begun).toHaveLength(1);
-});
-
-it("aborts the connection attempts of the deprecated GrpcCalls on close", async () => {
-  const address = `127.0.0.1:${port}`;
-  const calls = new GrpcCalls(address, channelSecurity(undefined, address), {});
-  calls.ask({ path: "/test/Call" }, new Uint8Array(0), () => undefined);
-  await expect.poll(() => begun.length).toBe(1);
-  calls.close();
-  await expect.poll(() => begun[0]?.destroyed).toBe(true);
 });

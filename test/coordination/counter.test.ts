@@ -16,7 +16,7 @@ beforeEach(() => {
 
 const key = "_coordination/counter/n/value";
 
-/** Makes the store refuse additions, as one with an older process does. Returns the undo. */
+/** Makes the store refuse additions, as a leader of 0.6.0 may. Returns the undo. */
 function refuseAdditions(): () => void {
   const apply = bed.apply.bind(bed);
   const spy = vi.spyOn(bed, "apply").mockImplementation((bytes) => {
@@ -62,15 +62,13 @@ describe("counter on a client that writes exactly once", () => {
     expect([results[0], results[2], a.calls]).toEqual([2, 7, ["add", "put", "add"]]);
   });
 
-  it("uses compare-and-swap for ten seconds after a refusal, on the same stored value", async () => {
+  it("uses compare-and-swap after a refusal, on the same stored value", async () => {
     const one = counter(a, "n");
     await run(one.add());
     const accept = refuseAdditions();
     expect(await run(Promise.all([one.add(), one.add()]))).toEqual([2, 3]);
     accept();
-    expect([await run(one.add()), a.calls.at(-1)]).toEqual([4, "txn"]);
-    await bed.clock.advance(10_000);
-    expect([await run(one.add()), a.calls.at(-1)]).toEqual([5, "add"]);
+    expect([await run(one.add()), a.calls.at(-1)]).toEqual([4, "add"]);
   });
 
   it("adds in the store if compare-and-swap keeps losing to the additions of others", async () => {

@@ -53,7 +53,7 @@ const plans: fc.Arbitrary<Plan> = fc.record({
   ),
   faults: fc.array(
     fc.record({
-      kind: fc.constantFrom("cut", "stop", "crash", "watches", "down", "compact", "version"),
+      kind: fc.constantFrom("cut", "stop", "crash", "watches", "down", "compact"),
       client: fc.nat(clientCount - 1),
       atMs: fc.nat(troubleMs),
       forMs: fc.integer({ min: 300, max: 5_000 }),
@@ -232,12 +232,6 @@ class Run {
       case "down":
         bed.goDown();
         return later(() => bed.comeUp());
-      case "version":
-        // Simulates a leader of a different version for a while.
-        bed.isOld = !bed.isOld;
-        return later(() => {
-          bed.isOld = !bed.isOld;
-        });
       case "compact":
         if (bed.machine.revision > 0) bed.compact(bed.machine.revision);
         return;

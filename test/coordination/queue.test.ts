@@ -153,11 +153,4 @@ describe("a queue with many waiters", () => {
     expect(new Set(tokens).size).toBe(waiters);
     expect(keysRead).toBe(0);
   });
-
-  it("is read in full when the nodes run an older version", async () => {
-    bed.isOld = true;
-    const tokens = await takeTurns(1);
-    expect(tokens).toEqual([...tokens].sort((one, other) => one - other));
-    expect(keysRead).toBeGreaterThan((waiters * waiters) / 2);
-  });
 });

@@ -146,7 +146,7 @@ describe("joining a cluster", () => {
       status: "readOnly",
     });
     const watch = first.watchMembership();
-    expect((await watch.next()).value).toEqual({ members: [1], learners: [2], committedIndex: 3 });
+    expect((await watch.next()).value).toEqual({ members: [1], learners: [2], committedIndex: 4 });
     const second = await start({ ...config, joinAs: "readOnly" });
     expect(second.identity.instanceId).toBe("a".repeat(32));
     await until(() => second.leaderInfo?.leaderId === 1);

@@ -4,15 +4,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { runCli } from "../../src/cli/run-cli.ts";
-import {
-  type ClusterAdmin,
-  connectAdmin,
-  EngineError,
-  type KeyListing,
-} from "../../src/client/index.ts";
+import { type ClusterAdmin, connectAdmin, type KeyListing } from "../../src/client/index.ts";
 import { type Engine, SharedEngine } from "../../src/index.ts";
 import { queue } from "../../src/jobs/index.ts";
-import { adminOver } from "../../src/member/server/control/control-client.ts";
 import { restoredKeys } from "./backup-tools.ts";
 import { capture } from "./captured-io.ts";
 import { engineIn, temporaryDirectory } from "./engine-in.ts";
@@ -91,11 +85,6 @@ describe("admin.space", () => {
     expect(scans.filter(({ status }) => status === "rejected")).toMatchObject([
       { reason: { code: "RATE_LIMITED" } },
     ]);
-  });
-
-  it("says what to do about an older host", async () => {
-    const admin = adminOver(() => Promise.reject(new EngineError("UNIMPLEMENTED", "no method")));
-    await expect(admin.space()).rejects.toThrow("space needs a key-value node of d-engine 0.4.0");
   });
 
   it("counts the finished jobs of a real queue", async () => {

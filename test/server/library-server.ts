@@ -22,8 +22,6 @@ export interface LibraryServerOptions {
   readonly onBug: BugListener;
   /** Defaults to a free loopback port. */
   readonly listen?: string | undefined;
-  /** A method to leave out, as an older version would. */
-  readonly without?: string;
   readonly requestBytesMax?: number;
 }
 
@@ -32,7 +30,7 @@ const callers = new Callers({ clusterId: "", nowMs: () => 0 });
 /** Serves our services with `@grpc/grpc-js`, so that tests have an independent gRPC peer. */
 export async function startLibraryServer(
   services: readonly ServedService[],
-  { onBug, listen, without, requestBytesMax = 4 * 2 ** 20 }: LibraryServerOptions,
+  { onBug, listen, requestBytesMax = 4 * 2 ** 20 }: LibraryServerOptions,
 ): Promise<{ readonly address: string; stop(): void }> {
   const server = new Server({ "grpc.max_receive_message_length": requestBytesMax });
   const encode = (bytes: Uint8Array) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -43,7 +41,7 @@ export async function startLibraryServer(
       const { code, details, trailers } = endOf(error, ownCodes);
       return Object.assign(new Error(details), { code, details, metadata: metadataOf(trailers) });
     };
-    for (const method of service.methods.filter(({ name }) => name !== without)) {
+    for (const method of service.methods) {
       const path = pathOf(method);
       const serveUnary = unary[method.name];
       const serveStream = streams[method.name];

@@ -1,8 +1,8 @@
 import {
+  type GrpcServer,
   type GrpcServerOptions,
   startGrpcServer,
-} from "../../src/member/server/legacy/grpc-server.ts";
-import type { GrpcServer } from "../../src/member/server/services/grpc-server.ts";
+} from "../../src/member/server/services/grpc-server.ts";
 import { freePort } from "../../tools/harness/index.ts";
 import { MapNode, type SharedState, sharedState } from "./map-node.ts";
 import { RawClient } from "./raw-client.ts";

@@ -131,10 +131,7 @@ describe("sessionStore and MemoryStore", () => {
     return { cookie: Object.assign(new session.Cookie(), { maxAge }), views };
   };
 
-  it.each([
-    { name: "a current cluster", client },
-    { name: "a 0.2.0 cluster", client: engine.oldClient },
-  ])("give the same results on $name", async ({ client }) => {
+  it("give the same results", async () => {
     const id = fc.constantFrom("k", "k", "k", ...oddNames);
     const maxAge = fc.constantFrom(
       undefined,

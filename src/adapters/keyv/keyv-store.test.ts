@@ -178,12 +178,6 @@ describe("keyvStore and Map", () => {
       ],
     },
     {
-      name: "Keyv 5 on a 0.2.0 cluster",
-      Cache: Keyv,
-      client: engine.oldClient,
-      pairs: [["a", "b"]],
-    },
-    {
       name: "Keyv 6",
       Cache: Keyv6 as unknown as typeof Keyv,
       client,

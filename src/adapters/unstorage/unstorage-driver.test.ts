@@ -121,16 +121,13 @@ describe("unstorageDriver and the memory driver", () => {
       [which, key, value, options],
       (storages: Storage[], at, ...given) => storages[at]!.set(...given),
     );
-    await expectSameResults<Storage[], { ends: readonly string[]; isOld: boolean }>({
+    await expectSameResults<Storage[], { ends: readonly string[] }>({
       settings: fc.record({
         ends: fc.constantFrom(["a/", "b/"], ["", "b:"], ["", "b"]),
-        isOld: fc.boolean(),
       }),
-      create: ({ ends, isOld }) => {
+      create: ({ ends }) => {
         const root = engine.newPrefix();
-        const drivers = ends.map((end) =>
-          unstorageDriver(isOld ? engine.oldClient : client, { prefix: root + end }),
-        );
+        const drivers = ends.map((end) => unstorageDriver(client, { prefix: root + end }));
         return [
           drivers.map((driver) => createStorage({ driver })),
           ends.map(() => createStorage()),

@@ -29,7 +29,6 @@ export interface PutOptions extends CallOptions {
    * this counts time in which the engine is not running. Once the time has passed, no read of the
    * current state returns the key. The engine's clock decides, so a wrong clock deletes the key
    * early or late; use a lease for locks. Cannot be combined with `ttlMs`, `lease` or `keepLease`.
-   * Rejects with `VERSION_MISMATCH` if any cluster member is too old to support this option.
    * @defaultValue no expiry
    */
   readonly expiresAt?: Date | number;
@@ -41,8 +40,7 @@ export interface PutOptions extends CallOptions {
   readonly lease?: Lease | number;
   /**
    * Updates only the value and keeps the key's current lease or expiry. Cannot be combined
-   * with `lease` or `ttlMs`. Rejects with `KEY_NOT_FOUND` if the key does not exist, and with
-   * `VERSION_MISMATCH` if any cluster member is too old to support this option.
+   * with `lease` or `ttlMs`. Rejects with `KEY_NOT_FOUND` if the key does not exist.
    * @defaultValue false
    */
   readonly keepLease?: boolean;
@@ -52,8 +50,7 @@ export interface PutOptions extends CallOptions {
 export interface CompareAndSwapOptions extends CallOptions {
   /**
    * Updates only the value and keeps the key's current lease or expiry. Has no effect if `expected`
-   * is `undefined`, because a new key has neither. Rejects with `VERSION_MISMATCH` if any cluster
-   * member is too old to support this option.
+   * is `undefined`, because a new key has neither.
    * @defaultValue false
    */
   readonly keepLease?: boolean;

@@ -25,7 +25,7 @@ export class RecipeScope {
   /** The program's logger, if it has passed one. It never throws. */
   readonly logger: Logger | undefined;
   readonly clusterState: (() => ClusterState) | undefined;
-  /** Asks the members for the time. An older host lists none. */
+  /** Asks the members for the time. */
   readonly memberClocks: (() => Promise<readonly MemberClock[]>) | undefined;
   readonly #newClient: () => AbstractKvClient;
   readonly #listeners = new BusyMap<unknown, StopListener>();

@@ -65,8 +65,6 @@ export interface ConnectOptions extends CredentialOptions {
    * @defaultValue the cluster of the first node that responds
    */
   readonly clusterId?: string | undefined;
-  /** @deprecated Has no effect. `"library"` emits one deprecation warning per process. */
-  readonly grpcFraming?: "own" | "library" | undefined;
 }
 
 /** Validated `ConnectOptions` with defaults applied. @internal */
@@ -85,7 +83,6 @@ export interface ResolvedConnectOptions {
   readonly credentials: Credentials | undefined;
   /** `undefined` for plaintext connections. */
   readonly tls: TlsSource | undefined;
-  readonly grpcFraming?: "own" | "library" | undefined;
 }
 
 /** Default values for `ConnectOptions`. */
@@ -116,7 +113,6 @@ const checkConnect = declareOptions<ConnectOptions>("connect", {
   tls: isAnything,
   signal: isSignal,
   clusterId: isAnything,
-  grpcFraming: isAnything,
 });
 
 /**
@@ -134,13 +130,11 @@ export function resolveConnectOptions(
   const given = Object.entries(options).filter(
     ([name, value]) => value !== undefined && Object.hasOwn(CONNECT_DEFAULTS, name),
   );
-  const resolved: Omit<
-    ResolvedConnectOptions,
-    "endpoints" | "credentials" | "tls" | "clusterId" | "grpcFraming"
-  > = {
-    ...CONNECT_DEFAULTS,
-    ...Object.fromEntries(given),
-  };
+  const resolved: Omit<ResolvedConnectOptions, "endpoints" | "credentials" | "tls" | "clusterId"> =
+    {
+      ...CONNECT_DEFAULTS,
+      ...Object.fromEntries(given),
+    };
   const problems: string[] = [];
   const check = (name: keyof typeof CONNECT_DEFAULTS, max: number): void => {
     const value = resolved[name];
@@ -162,28 +156,13 @@ export function resolveConnectOptions(
   if (typeof resolved.session !== "boolean") {
     problems.push(`session must be true or false, got ${resolved.session}`);
   }
-  const { clusterId, grpcFraming = "own" } = options;
-  if (grpcFraming !== "own" && grpcFraming !== "library") {
-    problems.push(`grpcFraming must be "own" or "library", got ${JSON.stringify(grpcFraming)}`);
-  }
+  const { clusterId } = options;
   if (clusterId !== undefined && !/^[0-9a-f]{32}$/.test(clusterId)) {
     problems.push(`clusterId must be 32 hexadecimal digits, got ${JSON.stringify(clusterId)}`);
   }
   if (problems.length > 0) throw new EngineError("INVALID_REQUEST", problems.join("; "));
-  if (grpcFraming === "library") warnOfLibraryFraming();
   const credentials = credentialsOf(options);
   const tls = tlsSourceOf(options.tls);
   const parsed = { clusterId, credentials, tls, endpoints: parseEndpoints(endpoints) };
   return Object.freeze({ ...resolved, ...parsed });
-}
-
-let hasWarned = false;
-
-function warnOfLibraryFraming(): void {
-  if (hasWarned) return;
-  hasWarned = true;
-  process.emitWarning(
-    'grpcFraming "library" has no effect: d-engine always uses its own gRPC stack. Remove the option.',
-    { type: "DeprecationWarning", code: "D_ENGINE_GRPC_FRAMING" },
-  );
 }

@@ -49,7 +49,7 @@ class KnownCluster {
 
 /**
  * Pins `ports` to one cluster by sending its id with every call. If the id is unknown, a node is
- * probed for it before the first call. Older nodes that report no id are accepted.
+ * probed for it before the first call. A node that reports no id, as a Rust server does, is accepted.
  * @internal
  */
 export function withinCluster(ports: ConnectionPorts, clusterId?: string): ConnectionPorts {

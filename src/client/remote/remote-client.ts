@@ -6,13 +6,10 @@ import type {
   WatchMembershipOptions,
 } from "../api/client-types.ts";
 import type { EngineClient } from "../api/engine-client.ts";
-import type { KeySelection } from "../api/key-selection.ts";
-import { checkWatch } from "../api/kv/backend-client.ts";
 import { CLIENT_CALLS } from "../api/kv/client-calls.ts";
 import { PrimaryClient } from "../api/sessions/primary-client.ts";
 import { systemClock } from "../api/system-clock.ts";
 import { traced } from "../api/traced.ts";
-import type { Watch, WatchOptions } from "../api/watch-types.ts";
 import type { ResolvedConnectOptions } from "../connections/connect-options.ts";
 import { type ClientPorts, RemoteBackend } from "./remote-backend.ts";
 
@@ -27,7 +24,6 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
   readonly #options: ResolvedConnectOptions;
   readonly #backend: RemoteBackend;
   readonly #clusterId: ClientPorts["clusterId"];
-  readonly #watchesOf = new WeakMap<object, Set<{ close(): void }>>();
 
   constructor(options: ResolvedConnectOptions, ports: ClientPorts) {
     const backend = new RemoteBackend(options, ports);
@@ -99,18 +95,5 @@ export class RemoteClient extends PrimaryClient implements EngineClient {
   ): AsyncIterableIterator<MembershipSnapshot, undefined> {
     this.checkOpen();
     return this.#backend.membership(options, closing, keepAlive, explain);
-  }
-
-  /** Like `watch`, but `endWatchesOf(owner)` ends the watch. @deprecated @internal */
-  watchFor(owner: object, selection: KeySelection, options?: WatchOptions): Watch {
-    checkWatch(options);
-    const streams = this.#watchesOf.get(owner) ?? new Set();
-    this.#watchesOf.set(owner, streams);
-    return this.#backend.watch(selection, options ?? {}, { streams });
-  }
-
-  /** @deprecated @internal */
-  endWatchesOf(owner: object): void {
-    for (const watch of [...(this.#watchesOf.get(owner) ?? [])]) watch.close();
   }
 }

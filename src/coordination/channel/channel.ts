@@ -86,7 +86,7 @@ export class Channel<T = unknown> {
    * @example
    * await channel(client, "cache/invalidate").publish({ key: "user/7" });
    * @throws EngineError `INVALID_REQUEST` if the value is larger than 1 MiB or is not JSON;
-   *   `VERSION_MISMATCH` if the host or the leader is too old for channels; `PERMISSION_DENIED`;
+   *   `PERMISSION_DENIED`;
    *   `RATE_LIMITED` if 100,000 messages or 64 MiB are waiting to be sent; `OUTCOME_UNKNOWN` if the
    *   engine became unreachable after the message was sent
    */
@@ -115,8 +115,7 @@ export class Channel<T = unknown> {
    * await channel(client, "chat/lobby").publish("hello");
    * const { value: event } = await events.next();
    * if (event?.kind === "message") console.log(event.channel, event.value);
-   * @throws EngineError `VERSION_MISMATCH` if the host or the leader is too old for channels;
-   *   `PERMISSION_DENIED`; `CLUSTER_UNAVAILABLE`; `RATE_LIMITED` if there are too many subscriptions
+   * @throws EngineError `PERMISSION_DENIED`; `CLUSTER_UNAVAILABLE`; `RATE_LIMITED` if there are too many subscriptions
    */
   subscribe(
     options: SubscribeOptions & { readonly prefix: true },

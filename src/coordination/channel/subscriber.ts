@@ -75,7 +75,6 @@ export class Subscriber {
   #interrupt: AbortController | undefined;
   #keptProcess: Timer | undefined;
   #failures = 0;
-  #hasWarned = false;
 
   constructor(port: ChannelPort) {
     this.#port = port;
@@ -156,7 +155,6 @@ export class Subscriber {
     const toAdd = new Set(this.#entries.values());
     const live = new NameIndex<Entry>();
     this.#link = { id, live, toAdd, toRemove: [], received: 0, changes: 0, isChanging: false };
-    this.#hasWarned = false;
     void this.#change(this.#link);
   }
 
@@ -237,29 +235,20 @@ export class Subscriber {
    * so a subscription that has begun ends only with this process's engine, or with the user's access.
    */
   #failed(error: unknown): void {
-    const hadLink = this.#link !== undefined;
     this.#lose();
     this.#failures += 1;
-    // An older node may have taken over. Opening a link will say so.
-    if (hadLink && isEngineError(error, "INVALID_REQUEST") && this.#failures < 3) return;
     const { scope, client } = this.#port;
     const failure = (scope?.leaseOwner ?? client).engineFailure;
     const isClosed = isEngineError(error, "CLOSED") && scope?.stopReason !== undefined;
     const isFinal =
       failure !== undefined || isClosed || isAccessError(error) || !isEngineError(error);
-    const isOutdated = isEngineError(error, "VERSION_MISMATCH");
     const isStarting = scope?.clusterState?.() === "starting";
     for (const entry of [...this.#entries.values()]) {
       const { hasBegun, member } = entry;
       const hasTime = isStarting || member.hasTimeout || entry.id > this.#lastIdBeforeOpen;
       const waits = hasBegun || (isPassing(error) && hasTime);
       if (isFinal || !waits) this.#end(entry, failure ?? error);
-      // The gap lasts until the older process has gone, which may take long.
-      else if (isOutdated && !this.#hasWarned) member.onMissed();
     }
-    if (!isOutdated || this.#hasWarned || this.#entries.size === 0) return;
-    this.#hasWarned = true;
-    scope?.logger?.warn(`subscriptions receive no messages: ${error.message}`);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { CoordinationClient } from "../coordination-client.ts";
 import { addBySwap } from "./add-by-swap.ts";
-import { addInStore, mayAddInStore } from "./add-in-store.ts";
+import { addInStore } from "./add-in-store.ts";
 import type { CounterKey } from "./additions.ts";
 
 /**
@@ -17,7 +17,7 @@ export function addToKey(
   return new Promise((resolve, reject) => {
     const batch = [{ by, ttlMs, expiresAtMs: undefined, resolve, reject }];
     const add = async (): Promise<void> => {
-      if (mayAddInStore(client) && (await addInStore(client, client, key, batch))) return;
+      if (await addInStore(client, key, batch)) return;
       await addBySwap(client, key, batch);
     };
     add().catch(reject);

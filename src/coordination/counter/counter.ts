@@ -20,7 +20,7 @@ import { constructorChecks } from "../recipe-checks.ts";
 import { recipePrefix } from "../recipe-keys.ts";
 import { internalsOf, runningOn } from "../recipe-ports.ts";
 import { addBySwap } from "./add-by-swap.ts";
-import { addInStore, mayAddInStore } from "./add-in-store.ts";
+import { addInStore } from "./add-in-store.ts";
 import { type CounterKey, type CounterState, type Pending, parseCounter } from "./additions.ts";
 
 /**
@@ -141,7 +141,7 @@ export class Counter implements AsyncDisposable {
     const added = new Promise<number>((resolve, reject) => {
       const addition = { by, ttlMs, expiresAtMs, resolve, reject };
       const isDirect = internalsOf(client).writesExactlyOnce && !this.#isBusy;
-      if (isDirect && mayAddInStore(client)) this.#sendInOrder(addition);
+      if (isDirect) this.#sendInOrder(addition);
       else this.#enqueue(addition);
     });
     return await traced(added);
@@ -189,7 +189,7 @@ export class Counter implements AsyncDisposable {
   async #send(batch: readonly Pending[]): Promise<void> {
     const client = this.#client;
     try {
-      const isAdded = await addInStore(client, client, this.#key, batch);
+      const isAdded = await addInStore(client, this.#key, batch);
       if (!isAdded && !this.#abandoned.signal.aborted) for (const one of batch) this.#enqueue(one);
     } catch (error) {
       for (const { reject } of batch) reject(error);
@@ -218,13 +218,13 @@ export class Counter implements AsyncDisposable {
 
   /** Settles all additions of `batch`. Never rejects. */
   async #commit(batch: readonly Pending[]): Promise<void> {
-    const [client, key] = [this.#client, this.#key];
+    const key = this.#key;
     try {
-      const inStore = (session: ClientSession) => addInStore(client, session, key, batch);
-      if (mayAddInStore(client) && (await this.#session.use(inStore))) return;
+      const inStore = (session: ClientSession) => addInStore(session, key, batch);
+      if (await this.#session.use(inStore)) return;
       const bySwap = (session: ClientSession) => addBySwap(session, key, batch, this.#known);
       this.#known = await this.#session.use(bySwap).catch(async (error: unknown) => {
-        // The store may accept additions by now. Those of others take no turns, and win every conflict.
+        // The value may allow additions in the store by now. Those of others take no turns, and win every conflict.
         if (isEngineError(error, "RATE_LIMITED") && (await this.#session.use(inStore)))
           return undefined;
         throw error;

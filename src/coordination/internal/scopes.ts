@@ -1,8 +1,7 @@
 /*
  * Tracks whether the running code was started under a lock, a transaction or a step, so that a job does
  * not pause there (rule: no-pause-while-holding). AsyncLocalStorage follows the code through any promise
- * wrapper. Before Node.js 24 it slows down every promise in the process, so it is enabled only while a
- * scope is open.
+ * wrapper.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { ownStorages } from "../../client/api/clean-context.ts";
@@ -21,10 +20,6 @@ export interface NestedScope extends Scope {
   isOpen: boolean;
   owner: object | undefined;
 }
-
-/** These runtimes keep the context in the promise itself, which costs other code nothing. */
-export const IS_CONTEXT_CHEAP =
-  "bun" in process.versions || Number.parseInt(process.versions.node, 10) >= 24;
 
 interface Shared {
   readonly storage: AsyncLocalStorage<NestedScope | undefined>;
@@ -57,7 +52,7 @@ export function closeScope(scope: NestedScope): void {
   if (!scope.isOpen) return;
   scope.isOpen = false;
   scope.owner = undefined;
-  if (--shared.open === 0 && !IS_CONTEXT_CHEAP) shared.storage.disable();
+  shared.open -= 1;
 }
 
 /** Calls `work` in a scope, or outside all scopes. */

@@ -1,11 +1,9 @@
 /*
  * A task is one call of a job's handler. `acquireLock` has no function that a scope could enclose, so its
- * lock is assigned to the task that asked for it. That takes a scope around the whole handler, which slows
- * down older versions of Node.js. There, tasks get one only after a lock was first acquired beside a task.
+ * lock is assigned to the task that asked for it. That takes a scope around the whole handler.
  */
 import {
   closeScope,
-  IS_CONTEXT_CHEAP,
   type NestedScope,
   openRootScope,
   openScopes,
@@ -22,15 +20,11 @@ interface TaskHold {
 }
 
 interface Shared {
-  /** The numbers of tasks and of frames made so far, and of the running tasks that have no scope. */
+  /** The numbers of tasks and of frames made so far. */
   tasks: number;
   frames: number;
-  unscoped: number;
-  givesScopes: boolean;
   /** By the name of the task's frame. */
   readonly holds: Map<string, Scope[]>;
-  /** The holds whose task is unknown, each with the number of tasks that had started by then. */
-  unassigned: { readonly hold: TaskHold; readonly tasks: number }[];
 }
 
 /** A lock that the task has started to acquire, perhaps in a function that it does not wait for. */
@@ -45,10 +39,7 @@ const globals = globalThis as { [sharedKey]?: Shared };
 globals[sharedKey] ??= {
   tasks: 0,
   frames: 0,
-  unscoped: 0,
-  givesScopes: IS_CONTEXT_CHEAP,
   holds: new Map(),
-  unassigned: [],
 };
 const shared = globals[sharedKey];
 
@@ -82,7 +73,6 @@ export function heldByCaller<Hold extends TaskHold | undefined>(hold: Hold): Hol
   if (hold === undefined || shared.tasks === 0) return hold;
   const awaiting = callerFrame();
   const name = awaiting ?? (openScopes().find(({ owner }) => owner)?.owner as Task)?.name;
-  shared.givesScopes ||= name !== undefined || shared.unscoped > 0;
   if (name !== undefined) {
     const scope = {
       what: awaiting === undefined ? UNAWAITED_LOCK : "a lock",
@@ -91,9 +81,6 @@ export function heldByCaller<Hold extends TaskHold | undefined>(hold: Hold): Hol
       },
     };
     shared.holds.set(name, [...(shared.holds.get(name) ?? []).filter((one) => one.isOpen), scope]);
-  } else if (shared.unscoped > 0) {
-    const held = shared.unassigned.filter((one) => one.hold.isHeld);
-    shared.unassigned = [...held, { hold, tasks: shared.tasks }];
   }
   return hold;
 }
@@ -110,7 +97,6 @@ function newFrame(): Frame {
 /** One call of a user's function, such as a job's handler. */
 export class Task {
   readonly #frame = idleFrames.pop() ?? newFrame();
-  readonly #number = ++shared.tasks;
   #scope: NestedScope | undefined;
   #isRunning = false;
 
@@ -120,8 +106,8 @@ export class Task {
 
   /** Calls `work` outside the caller's scopes. A worker may itself have been started under a lock. */
   start(work: () => unknown): Promise<unknown> {
-    if (shared.givesScopes) this.#scope = openRootScope("a task", this);
-    else shared.unscoped += 1;
+    shared.tasks += 1;
+    this.#scope = openRootScope("a task", this);
     this.#isRunning = true;
     return runInScope(this.#scope, this.#frame, work);
   }
@@ -129,12 +115,6 @@ export class Task {
   /** Whether the function has acquired a lock or permit that it has yet to release. */
   get isHolding(): boolean {
     return this.#holds.length > 0;
-  }
-
-  /** Whether a lock is held that this function or any other code may have acquired. */
-  get mayHold(): boolean {
-    if (this.#scope !== undefined) return false;
-    return shared.unassigned.some(({ hold, tasks }) => tasks >= this.#number && hold.isHeld);
   }
 
   /** Whether the function is waiting for the current code. False if a stack trace does not show it. */
@@ -157,8 +137,7 @@ export class Task {
   abandon(): void {
     if (!this.#isRunning) return;
     this.#isRunning = false;
-    if (this.#scope === undefined) shared.unscoped -= 1;
-    else closeScope(this.#scope);
+    closeScope(this.#scope!);
   }
 
   /** Called once the function has settled. */

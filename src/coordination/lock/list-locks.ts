@@ -16,12 +16,12 @@ export type LockKind = "election" | "lock" | "once" | "semaphore";
 export interface LockEntry {
   /** The fencing token, which a waiter keeps when it becomes the holder. */
   readonly token: number;
-  /** The process that holds or waits, or `undefined` if its client is too old to report it. */
+  /** The process that holds or waits, or `undefined` if its key names none. */
   readonly process: ProcessInfo | undefined;
   /**
    * When the process began to hold the lock or to wait for it, in milliseconds since the epoch by
    * its own clock. For up to 1.5 seconds, a new holder still shows when it began to wait.
-   * `undefined` if its client is too old to report the time.
+   * `undefined` if its key has no time.
    */
   readonly since: number | undefined;
   /** The time from `since` to the listing, in milliseconds. */

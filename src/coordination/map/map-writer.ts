@@ -59,7 +59,7 @@ export class MapWriter {
     }
   }
 
-  /** Lets the store count the keys. Resolves to `undefined` if it is too old for that. */
+  /** Lets the store count the keys. Resolves to `undefined` if it refuses that. */
   async #putIfRoom(
     key: string,
     value: Bytes,
@@ -79,8 +79,10 @@ export class MapWriter {
       .else({ kind: "txn", if: [{ key, exists: true }], then: [put] })
       .commit(bounds)
       .catch((error: unknown) => {
-        // If the put itself is at fault, the plain put reports that again.
-        if (isEngineError(error) && unsupported.has(error.code)) return undefined;
+        // A user may be allowed to write the keys but not to read them. If the put itself is at
+        // fault, the plain put reports that again.
+        if (isEngineError(error, "INVALID_REQUEST") || isEngineError(error, "PERMISSION_DENIED"))
+          return undefined;
         throw error;
       });
     if (result === undefined) return undefined;
@@ -94,11 +96,3 @@ export class MapWriter {
     return new EngineError("RATE_LIMITED", `${what}; delete keys, or raise the limit everywhere`);
   }
 }
-
-/** How older servers refuse a count condition, and any server a user who may not read the keys. */
-const unsupported: ReadonlySet<string> = new Set([
-  "VERSION_MISMATCH",
-  "INVALID_REQUEST",
-  "UNIMPLEMENTED",
-  "PERMISSION_DENIED",
-]);

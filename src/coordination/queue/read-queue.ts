@@ -1,4 +1,3 @@
-import { isEngineError } from "../../base/errors.ts";
 import { textOf } from "../../base/text.ts";
 import type { CoordinationClient } from "../coordination-client.ts";
 import type { QueueKeys } from "./queue-keys.ts";
@@ -25,29 +24,23 @@ export interface PredecessorQuery {
 
 /**
  * Finds an entry's predecessor with a linearizable read of two keys, regardless of queue length.
- * Falls back to reading the whole queue on older nodes that cannot filter by create revision.
  */
 export async function readPredecessor(query: PredecessorQuery): Promise<QueueView> {
   const { client, keys, place, token, signal } = query;
-  try {
-    const { entries, revision } = await client.range(
-      { prefix: keys.queue },
-      {
-        orderBy: "createRevision",
-        order: "descending",
-        maxCreateRevision: token,
-        limit: 2,
-        keysOnly: true,
-        consistency: "linearizable",
-        signal,
-      },
-    );
-    const [own, ...ahead] = entries.map(({ key }) => textOf(key));
-    return { revision, exists: own === place, ahead };
-  } catch (error) {
-    if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
-    return await readQueue(client, keys, place, signal);
-  }
+  const { entries, revision } = await client.range(
+    { prefix: keys.queue },
+    {
+      orderBy: "createRevision",
+      order: "descending",
+      maxCreateRevision: token,
+      limit: 2,
+      keysOnly: true,
+      consistency: "linearizable",
+      signal,
+    },
+  );
+  const [own, ...ahead] = entries.map(({ key }) => textOf(key));
+  return { revision, exists: own === place, ahead };
 }
 
 /** Reads the whole queue linearizably. */

@@ -193,7 +193,7 @@ class Requester {
       requested: `another caller has just asked for a run of ${what}`,
       noProcess:
         `no process took ${what} within ${this.#timeoutMs} ms, so the request was withdrawn; ` +
-        "check that a process with this schedule is up and uses d-engine 0.4.0 or later",
+        "check that a process with this schedule is up",
     }[reason];
     return { started: false, reason, message };
   }

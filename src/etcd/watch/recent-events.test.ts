@@ -9,7 +9,7 @@ function overwrite(revision: number, bytes = 1): KvEvent {
   const value = { memory: new ArrayBuffer(bytes), from: 0, to: bytes };
   const record = { ...value, createRevision: 1, modRevision: revision, version: 2, lease: 0 };
   const previous = { ...record, modRevision: 1, version: 1 };
-  return { revision, key: "k", record, previous, deletedRevision: 0 };
+  return { revision, key: "k", record, previous };
 }
 
 describe("the cache of events shared by many watches", () => {

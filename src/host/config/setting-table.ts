@@ -250,7 +250,6 @@ export const SECTIONS = {
     slowReaderMs:
       "how long a client may leave a response unread before its call is canceled; ten times " +
       "as long if it is reading other responses",
-    grpcFraming: "deprecated and ignored; the value library logs a warning",
   },
   server: {
     dataDir: "data directory; created if it does not exist",

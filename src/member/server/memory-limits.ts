@@ -17,7 +17,6 @@ export interface MemoryFacts {
   /** The combined limit of the old and young generations. */
   readonly heapLimitBytes: number;
   readonly machineBytes: number;
-  readonly nodeMajor: number;
   /** NODE_OPTIONS, then the command line, which overrides it. */
   readonly flags: string;
   /** The worker's resource limits, empty on the main thread. Flags silently override them. */
@@ -52,7 +51,6 @@ function memoryFacts(): MemoryFacts {
   return {
     heapLimitBytes: getHeapStatistics().heap_size_limit,
     machineBytes: Math.min(totalmem(), constrained),
-    nodeMajor: Number.parseInt(process.versions.node, 10),
     flags: [process.env.NODE_OPTIONS ?? "", ...process.execArgv].join(" "),
     worker: resourceLimits,
   };
@@ -80,11 +78,9 @@ function youngGenerationBytes(semiSpaceBytes: number): number {
   return 3 * 2 ** Math.ceil(Math.log2(Math.max(MIB, semiSpaceBytes)));
 }
 
-/** The default depends only on machine memory and on the version of V8. */
-function defaultSemiSpaceBytes({ machineBytes, nodeMajor }: MemoryFacts): number {
-  if (nodeMajor >= 26) return Math.min(32 * MIB, Math.max(2 * MIB, machineBytes / 128));
-  if (machineBytes <= 512 * MIB) return MIB;
-  return Math.min(16 * MIB, machineBytes / 256) * (nodeMajor > 22 ? 4 : 1);
+/** The default depends only on machine memory. */
+function defaultSemiSpaceBytes({ machineBytes }: MemoryFacts): number {
+  return Math.min(32 * MIB, Math.max(2 * MIB, machineBytes / 128));
 }
 
 /** The last value given for a flag, or 0. V8 accepts `_` for `-`, and one leading dash. */

@@ -31,8 +31,6 @@ export class StoreBed {
   readonly clients: BedClient[] = [];
   /** How many revisions non-linearizable reads lag behind. */
   staleBy = 0;
-  /** Whether to act like older nodes that do not support range filters. */
-  isOld = false;
   readonly #slab = new Slab();
   #hub = this.#newHub();
   #index = 0;
@@ -85,10 +83,6 @@ export class StoreBed {
   }
 
   query(query: KvQuery, consistency: Consistency | undefined): KvQueryResult {
-    if (this.isOld && query.kind === "range" && query.selection !== undefined) {
-      const { selection: _, ...known } = query;
-      return this.query(known, consistency);
-    }
     const { machine, staleBy } = this;
     const isFresh = consistency === "linearizable" || consistency === "lease" || staleBy === 0;
     if (isFresh || query.kind !== "range" || query.revision !== 0) {

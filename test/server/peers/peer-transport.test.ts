@@ -82,20 +82,6 @@ describe("PeerTransport", () => {
     expect(one.received).toEqual([{ from: 2, message: answer }]);
   });
 
-  it("falls back to unary ReadIndex calls for an older peer, starting with the first request", async () => {
-    const one = new End(1);
-    const two = new End(2);
-    open.push(one, two);
-    await two.listen(undefined, { without: "StreamReadIndex" });
-    one.transport.setMembers([{ id: nodeId(2), address: two.address }]);
-    for (const sequence of [1, 2]) {
-      const question = { kind: "readIndex", term: 4 as Term, id: { nonce: 1, sequence } } as const;
-      one.transport.send({ to: nodeId(2), message: question });
-      await two.until(() => two.received.length === sequence);
-      expect(two.received.at(-1)).toEqual({ from: 1, message: question });
-    }
-  });
-
   it("delivers the largest write that the follower's request size limit allows", async () => {
     const [one, two] = [new End(1), new End(2)];
     open.push(one, two);

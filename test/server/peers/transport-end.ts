@@ -74,11 +74,11 @@ export class End {
     });
   }
 
-  /** Starts the server. `without` omits a method, to simulate an older version. */
-  async listen(source?: SnapshotSource, { without = "", requestBytesMax = 4 * 2 ** 20 } = {}) {
+  /** Starts the server. */
+  async listen(source?: SnapshotSource, { requestBytesMax = 4 * 2 ** 20 } = {}) {
     const onBug = (error: unknown) => void this.bugs.push(error);
     const services = peerServices(this.transport, source);
-    const server = await startLibraryServer(services, { onBug, without, requestBytesMax });
+    const server = await startLibraryServer(services, { onBug, requestBytesMax });
     this.address = server.address;
     this.#stop = server.stop;
   }

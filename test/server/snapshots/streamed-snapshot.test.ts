@@ -73,7 +73,7 @@ describe("the snapshot for another member", () => {
     }));
 });
 
-it.each([false, true])("DownloadSnapshot honors checksumLast: %s", (checksumLast) =>
+it.each([false, true])("DownloadSnapshot needs checksumLast: %s", (checksumLast) =>
   withPagedNode(async (node) => {
     await write(node, 100);
     const pieces: admin.SnapshotPiece[] = [];
@@ -87,10 +87,14 @@ it.each([false, true])("DownloadSnapshot honors checksumLast: %s", (checksumLast
       const stream = serve({ greet: () => undefined, send, end } as unknown as ServedCall);
       stream.received(toBinary(schema, create(schema, { eventual: true, checksumLast })));
       stream.inputEnded();
-    });
+    }).catch((refusal: unknown) => refusal);
+    if (!checksumLast) {
+      expect([failure, pieces]).toMatchObject([{ code: "VERSION_MISMATCH" }, []]);
+      return;
+    }
     expect(failure).toBeUndefined();
     const data = Buffer.concat(pieces.map((piece) => piece.data));
-    const { checksum, bytes } = pieces.at(checksumLast ? -1 : 0)!.snapshot!;
+    const { checksum, bytes } = pieces.at(-1)!.snapshot!;
     expect([hex(checksum), Number(bytes)]).toEqual([sha256(data), data.length]);
   }),
 );

@@ -23,7 +23,7 @@ export function findStrayConnections(file: SourceFile): Violation[] {
   if (!isProduction(file.path) || allowedFolders.some((folder) => folder.test(file.path)))
     return [];
   const opening =
-    /\bnew (?:GrpcCalls|WebSocket|Socket|Agent)\(|(?<![.#\w])fetch\(|\b(?:net|tls|https?)\.(?:connect|createConnection|request|get)\(/g;
+    /\bnew (?:WebSocket|Socket|Agent)\(|(?<![.#\w])fetch\(|\b(?:net|tls|https?)\.(?:connect|createConnection|request|get)\(/g;
   const named =
     /\bimport\s*\{[^}]*\b(?:connect|createConnection|request|get|Agent)\b[^}]*\}\s*from\s*"/g;
   const imported = [...file.text.matchAll(named)].filter(({ index, 0: found }) =>

@@ -58,7 +58,6 @@ describe("findStrayConnections", () => {
   it.each([
     'import { createServer, connect } from "node:net";',
     'import { request } from "node:http";',
-    "const calls = new GrpcCalls(address, security, {});",
     "const page = await fetch(url);",
     "const socket = net.connect(port);",
   ])("finds %s", (text) => {

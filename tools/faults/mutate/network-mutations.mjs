@@ -44,14 +44,6 @@ export const networkMutations = [
     tests: ["src/simulator/scenarios/moves.test.ts"],
   },
   {
-    name: "end-overtakes-the-last-answers",
-    breaks: "responses sent before a call ends are delivered",
-    file: "src/client/legacy/grpc-calls.ts",
-    find: 'call.on("end", () =>',
-    replace: 'call.on("status", () =>',
-    tests: ["test/client/grpc-calls.test.ts"],
-  },
-  {
     name: "watch-resumes-with-a-gap",
     breaks: "a resumed watch misses no event",
     file: "src/client/remote/watch/remote-watch.ts",

@@ -407,8 +407,8 @@ export const nodeMutations = [
     name: "replaced-voter-only-in-memory",
     breaks: "a replaced voter is expected back after a change of leader",
     file: "src/member/node/members/silent-voters.ts",
-    find: "if (refusal === undefined) await this.#record(expected);",
-    replace: "this.#unrecorded = expected;",
+    find: "await this.#record(expected);",
+    replace: "",
     tests: ["src/simulator/scenarios/replacement.test.ts"],
   },
   {

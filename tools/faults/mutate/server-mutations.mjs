@@ -244,14 +244,6 @@ export const serverMutations = [
     tests: ["src/member/server/repair/rescue-directory.test.ts"],
   },
   {
-    name: "old-client-gets-checksum-last",
-    breaks: "released clients get the checksum first",
-    file: "src/member/server/services/download-snapshot.ts",
-    find: "piecesOf(frozen, checksumLast)",
-    replace: "piecesOf(frozen, checksumLast || true)",
-    tests: ["test/server/snapshots/streamed-snapshot.test.ts"],
-  },
-  {
     name: "peers-dialed-in-plaintext",
     breaks: "peer traffic is encrypted when TLS is configured",
     file: "src/member/server/wire/dial.ts",

@@ -25,7 +25,7 @@ export interface ClusterMembers {
 /** A node's self-reported status. */
 export interface NodeReport {
   readonly nodeId: NodeId;
-  /** The id of the node's cluster. An older node may not report it. */
+  /** The id of the node's cluster. */
   readonly clusterId?: string;
   readonly role: RoleKind;
   readonly term: number;
@@ -65,7 +65,7 @@ export interface NodeReport {
   readonly limitWarnings?: readonly string[];
   /** The state of scheduled backups. Absent if the node has no `backupTo` setting. */
   readonly backups?: BackupReport;
-  /** How full the store and the disk are. An older node may not report it. */
+  /** How full the store and the disk are. */
   readonly space?: StoreUsage;
   /** Set while the data of some member is known to differ from this node's. */
   readonly divergence?: DivergenceReport | undefined;
@@ -275,8 +275,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * and writes continue meanwhile. A member that differs from the majority stops, as it does after a
    * periodic check. Hashing takes about as long as a snapshot, so allow for that in `timeoutMs`.
    *
-   * @throws EngineError `CLUSTER_UNAVAILABLE` if there is no leader; `UNIMPLEMENTED` if the leader
-   *   is too old for this call
+   * @throws EngineError `CLUSTER_UNAVAILABLE` if there is no leader
    * @example
    * const { members } = await admin.verify({ timeoutMs: 60_000 });
    * const agree = members.every(({ hash }) => hash !== undefined && hash === members[0]?.hash);
@@ -288,8 +287,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * The default timeout is ten minutes. After a timeout or failure, the leader keeps trying.
    *
    * @throws EngineError `INVALID_REQUEST` if the leader has no `backupTo`; `STORAGE_IO_ERROR` with
-   *   the reason if the upload fails; `OUTCOME_UNKNOWN` after the timeout; `UNIMPLEMENTED` if the
-   *   leader is too old for this call
+   *   the reason if the upload fails; `OUTCOME_UNKNOWN` after the timeout
    * @example
    * const { revision } = await engine.admin.backUp();
    * console.log(`if the migration goes wrong, restore with --until ${revision}`);
@@ -301,8 +299,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * steps, and keeps serving meanwhile. The default timeout is one minute.
    *
    * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all
-   *   keys under `prefix`, or sets `totalsOnly`; `RATE_LIMITED` if 8 such calls are running;
-   *   `UNIMPLEMENTED` if the node is too old for this call
+   *   keys under `prefix`, or sets `totalsOnly`; `RATE_LIMITED` if 8 such calls are running
    * @example
    * const { directory, contents } = await engine.admin.space({ prefix: "cache/" });
    * console.log(`${contents?.bytes} of ${directory?.totalBytes} bytes are cached values`);
@@ -320,7 +317,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    *
    * @throws EngineError `PERMISSION_DENIED` without the `root` role; `INVALID_REQUEST` for a future
    *   revision; `DISK_FULL` if a checkpoint does not fit; `OUTCOME_UNKNOWN` after the timeout, when
-   *   the work continues; `UNIMPLEMENTED` if the node is too old for this call
+   *   the work continues
    * @example
    * const { bytesBefore, bytesAfter } = await engine.admin.compact();
    * console.log(`freed ${bytesBefore - bytesAfter} bytes`);
@@ -331,7 +328,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * their number. The time depends on `limit`, not on the number of keys.
    *
    * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read all
-   *   keys under `prefix`; `UNIMPLEMENTED` if the node is too old for this call
+   *   keys under `prefix`
    * @example
    * const { entries } = await engine.admin.listKeys({ prefix: "users/" });
    * const folders = entries.filter(({ kind }) => kind === "folder");
@@ -342,7 +339,7 @@ export interface ClusterAdmin extends AsyncDisposable {
    * such key.
    *
    * @throws EngineError `UNAUTHENTICATED` or `PERMISSION_DENIED` unless the caller may read the
-   *   key; `UNIMPLEMENTED` if the node is too old for this call
+   *   key
    * @example
    * const session = await engine.admin.describeKey("sessions/42");
    * console.log(`expires in ${session?.expiresInMs} ms`);

@@ -1,4 +1,4 @@
-import { EngineError, isEngineError } from "../../../base/errors.ts";
+import { EngineError } from "../../../base/errors.ts";
 import type { Bytes } from "../client-types.ts";
 import { toBytes } from "../to-bytes.ts";
 import { ADMIN_CALLS } from "./admin-calls.ts";
@@ -79,13 +79,4 @@ function checkedLimit(limit: number): number {
   if (Number.isInteger(limit) && limit >= 1 && limit <= limitMax) return limit;
   const message = `limit must be an integer from 1 to ${limitMax}, got ${limit}`;
   throw new EngineError("INVALID_REQUEST", message);
-}
-
-/** Replaces the error of a node that lacks `method` by one that says what to do. @internal */
-export function explainOlderNode(method: string): (error: unknown) => never {
-  return (cause) => {
-    if (!isEngineError(cause, "UNIMPLEMENTED")) throw cause;
-    const message = `${method} needs a key-value node of d-engine 0.4.0 or later; upgrade the process that has the store open (${cause.message})`;
-    throw new EngineError("UNIMPLEMENTED", message, { cause });
-  };
 }

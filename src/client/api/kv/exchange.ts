@@ -21,8 +21,7 @@ export interface Exchanged {
 }
 
 /**
- * Sends an exchange. It is applied exactly once if `client` is a session, and otherwise sent once. An
- * older node refuses it with `VERSION_MISMATCH`.
+ * Sends an exchange. It is applied exactly once if `client` is a session, and otherwise sent once.
  * @internal
  */
 export async function exchange(

@@ -142,7 +142,7 @@ const revisionBounds = [
   "maxModRevision",
 ] as const;
 
-/** Returns `undefined` unless the options need a selection, which older nodes do not support. */
+/** Returns `undefined` unless the options need a selection. */
 function selectionOf(options: RangeOptions): RangeSelection | undefined {
   const { orderBy = "key" } = options;
   if (!orders.includes(orderBy)) {

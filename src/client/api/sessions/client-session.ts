@@ -119,11 +119,6 @@ export class ClientSession extends BackendClient implements EngineClient {
     this.#keeper.outlastBlocks();
   }
 
-  /** Whether a write would be sent at once. @deprecated @internal */
-  get hasRoom(): boolean {
-    return this.#window.hasRoom;
-  }
-
   /** See `SessionKeeper.mayHaveExpired`. @internal */
   get mayHaveExpired(): boolean {
     return this.#keeper.mayHaveExpired;

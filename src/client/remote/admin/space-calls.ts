@@ -2,7 +2,6 @@ import { admin } from "../../../wire/proto/index.ts";
 import { pathOf } from "../../../wire/rpc/method-path.ts";
 import {
   COMPACT_TIMEOUT_MS,
-  explainOlderNode,
   type ListRequest,
   SPACE_TIMEOUT_MS,
   type SpaceRequest,
@@ -37,7 +36,7 @@ export class SpaceCalls {
       decode: (body: Uint8Array) => spaceOf(decode(admin.SpaceResponseSchema, body)),
     };
     const timed = { ...options, timeoutMs: options?.timeoutMs ?? SPACE_TIMEOUT_MS };
-    return this.#caller.run(call, timed).catch(explainOlderNode("space"));
+    return this.#caller.run(call, timed);
   }
 
   compactHistory(revision: number, options?: CallOptions): Promise<void> {
@@ -46,7 +45,7 @@ export class SpaceCalls {
       body: encodeCompactHistory(revision),
       decode: () => undefined,
     };
-    return this.#caller.run(call, options).catch(explainOlderNode("compact"));
+    return this.#caller.run(call, options);
   }
 
   release(options?: CallOptions): Promise<Compacted> {
@@ -57,7 +56,7 @@ export class SpaceCalls {
       decode: (body: Uint8Array) => compactedOf(decode(admin.ReleaseSpaceResponseSchema, body)),
     };
     const timed = { ...options, timeoutMs: options?.timeoutMs ?? COMPACT_TIMEOUT_MS };
-    return this.#caller.run(call, timed).catch(explainOlderNode("compact"));
+    return this.#caller.run(call, timed);
   }
 
   list(request: ListRequest, options?: CallOptions): Promise<KeyListing> {
@@ -68,7 +67,6 @@ export class SpaceCalls {
       body: encodeListRequest(request),
       decode: (body: Uint8Array) => listingOf(decode(admin.ListKeysResponseSchema, body)),
     } as const;
-    const name = request.exact ? "describeKey" : "listKeys";
-    return this.#caller.run(call, options).catch(explainOlderNode(name));
+    return this.#caller.run(call, options);
   }
 }

@@ -4,14 +4,11 @@ import type { Bytes } from "../../../client/api/client-types.ts";
 import type { EncodingClient } from "../../../client/api/kv/encoding-client.ts";
 import { PrimaryClient } from "../../../client/api/sessions/primary-client.ts";
 import type { KvNode } from "../kv-node/kv-node.ts";
-import type { EmbeddedClient } from "./embedded-client.ts";
 import { LeaderLink } from "./leader-link.ts";
 import { NodeBackend } from "./node-backend.ts";
 
 export interface ForwardingClientSetup {
   readonly node: KvNode;
-  /** @deprecated The client calls `node` directly. */
-  readonly local?: EmbeddedClient;
   readonly clock: Clock;
   /** Timeout for calls that do not set their own. */
   readonly timeoutMs: number;

@@ -153,7 +153,7 @@ function kvEventOf(event: WatchEvent): KvEvent {
   const previous = event.previous && kvRecordOf(event.previous);
   const key = keyToString(event.kind === "put" ? event.record.key : event.key);
   const record = event.kind === "put" ? kvRecordOf(event.record) : undefined;
-  return { revision, key, record, previous, deletedRevision: 0 };
+  return { revision, key, record, previous };
 }
 
 function kvRecordOf({ value, createRevision, modRevision, version, lease }: KeyRecord): KvRecord {

@@ -1,8 +1,13 @@
 import { EngineError } from "../../../base/errors.ts";
 import type { NodeId, Term } from "../../../base/ids.ts";
 import { BASE_LEVEL } from "../kv-node/feature-gate.ts";
-import { decodeGreeting, encodeGreetRequest, type Greet } from "./introduction.ts";
-import type { PeerProof, Proven } from "./peer-proof.ts";
+import {
+  decodeGreeting,
+  encodeGreetRequest,
+  type Greet,
+  type Introduction,
+} from "./introduction.ts";
+import type { PeerProof } from "./peer-proof.ts";
 
 /** Returns the reason to refuse a member of a release before 0.6.0 (rule: oldest-release). */
 export function refuseOldRelease(peer: {
@@ -26,7 +31,7 @@ const noCluster = "0".repeat(32);
  */
 export async function checkReleases(
   endpoints: readonly string[],
-  { nodeId, instanceId }: Proven,
+  { nodeId, instanceId }: Pick<Introduction, "nodeId" | "instanceId">,
   { greet, secret }: { readonly greet: Greet; readonly secret?: PeerProof | undefined },
 ): Promise<void> {
   const from = { clusterId: noCluster, nodeId, instanceId, hasData: false, term: 0 as Term };

@@ -307,9 +307,9 @@ export class ListedEvents implements RevisionSource {
 
 /** Drops the previous record of an event, unless `form` asks for it. */
 function inForm(event: KvEvent, form: EventForm): KvEvent {
-  const { revision, key, record, previous, deletedRevision } = event;
+  const { revision, key, record, previous } = event;
   if ((form & WITH_PREVIOUS) !== 0 || previous === undefined) return event;
-  return { revision, key, record, previous: undefined, deletedRevision };
+  return { revision, key, record, previous: undefined };
 }
 
 /** Reads large values now. Their files may be gone by the time a slow reader asks for them. */

@@ -236,7 +236,6 @@ export class PeerConnection {
         this.#unansweredSinceMs = undefined;
         onReadIndexResponse(bytes);
       },
-      call: (bytes) => this.call(PEER_PATHS.readIndex, bytes, onReadIndexResponse),
     });
     const start = {
       path: PEER_PATHS.streamAppendEntries,

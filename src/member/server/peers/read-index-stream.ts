@@ -1,4 +1,3 @@
-import { CALL_STATUS } from "../../../wire/rpc/call-status.ts";
 import type {
   CallChannel,
   CallHeaders,
@@ -14,34 +13,23 @@ export interface ReadIndexStreamOptions {
   /** Returns why the responding node is not the expected peer, or `undefined` if it is. */
   readonly refuse: (headers: ReceivedHeaders) => string | undefined;
   readonly onAnswer: (bytes: Uint8Array) => void;
-  /** Fallback that sends a request as a unary call. */
-  readonly call: (bytes: Uint8Array) => void;
 }
 
 /**
  * Streams a follower's ReadIndex requests. A linearizable read sends a request unless another is
- * already in flight. A stream takes half as much CPU time as making one call per request. Falls
- * back to unary calls for older peers. The core retries any requests that are lost when the stream
- * breaks.
+ * already in flight. A stream takes half as much CPU time as making one call per request.
+ * The core retries any requests that are lost when the stream breaks.
  */
 export class ReadIndexStream {
   readonly #options: ReadIndexStreamOptions;
   #stream: OpenCall | undefined;
-  #isUnsupported = false;
-  /** Requests sent before the peer confirmed that it supports the stream. */
-  #early: Uint8Array[] | undefined;
 
   constructor(options: ReadIndexStreamOptions) {
     this.#options = options;
   }
 
   ask(bytes: Uint8Array): void {
-    if (this.#isUnsupported) {
-      this.#options.call(bytes);
-      return;
-    }
     this.#stream ??= this.#open();
-    this.#early?.push(bytes);
     this.#stream.send(bytes);
   }
 
@@ -52,13 +40,11 @@ export class ReadIndexStream {
 
   #open(): OpenCall {
     const { calls, headers, refuse, onAnswer } = this.#options;
-    this.#early = [];
     const start = {
       path: PEER_PATHS.streamReadIndex,
       isGathered: true,
       headers: headers(),
       greeted: (answer: ReceivedHeaders) => {
-        this.#early = undefined;
         if (refuse(answer) === undefined) return;
         if (this.#stream === stream) this.#stream = undefined;
         stream.cancel();
@@ -68,17 +54,10 @@ export class ReadIndexStream {
       received: (bytes) => {
         if (this.#stream === stream) onAnswer(bytes);
       },
-      ended: ({ code }) => {
-        if (this.#stream !== stream) return;
-        this.#stream = undefined;
-        if (code === CALL_STATUS.UNIMPLEMENTED) this.#resendAsUnary();
+      ended: () => {
+        if (this.#stream === stream) this.#stream = undefined;
       },
     });
     return stream;
-  }
-
-  #resendAsUnary(): void {
-    this.#isUnsupported = true;
-    for (const bytes of this.#early ?? []) this.#options.call(bytes);
   }
 }

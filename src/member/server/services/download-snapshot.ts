@@ -20,13 +20,13 @@ export function downloadSnapshot(node: LocalNode, admin: AdminNode): ServeStream
     node.auth.checkRoot(call.caller, "take backups, which contain every key");
     if (open >= downloadsMax) throw tooMany();
     const { eventual, checksumLast } = decodeRequest(proto.DownloadSnapshotRequestSchema, bytes);
+    if (!checksumLast) throw needsChecksumLast();
     call.greet();
     open++;
     const gone = new AbortController();
     const download = async (): Promise<void> => {
       const { signal } = gone;
-      const read = (frozen: FrozenSnapshot) => piecesOf(frozen, checksumLast);
-      for await (const piece of streamFreshSnapshot(node, admin, { eventual, signal }, read)) {
+      for await (const piece of streamFreshSnapshot(node, admin, { eventual, signal }, piecesOf)) {
         await write(call, create(proto.SnapshotPieceSchema, piece), signal);
       }
     };
@@ -42,22 +42,26 @@ export function downloadSnapshot(node: LocalNode, admin: AdminNode): ServeStream
   });
 }
 
-/** Clients up to 0.4.0 need the checksum first, so the state is encoded twice for them. */
-async function* piecesOf(frozen: FrozenSnapshot, isChecksumLast: boolean) {
+/** The checksum follows the data, so that the store is read only once. */
+async function* piecesOf(frozen: FrozenSnapshot) {
   const { lastIncluded } = frozen;
   const hash = createHash("sha256");
-  let bytes = isChecksumLast ? 0 : await frozen.scan((data) => hash.update(data));
+  let bytes = 0;
   const info = (checksum: Uint8Array) => ({
     snapshot: wireInfo({ lastIncluded, checksum, bytes }),
   });
-  yield info(isChecksumLast ? new Uint8Array(0) : hash.digest());
+  yield info(new Uint8Array(0));
   for await (const data of frozen.pieces(pieceBytes)) {
     yield { data };
-    if (!isChecksumLast) continue;
     hash.update(data);
     bytes += data.length;
   }
-  if (isChecksumLast) yield info(hash.digest());
+  yield info(hash.digest());
+}
+
+function needsChecksumLast(): EngineError {
+  const message = "a download must set checksum_last; upgrade the client to 0.6.0 or later";
+  return new EngineError("VERSION_MISMATCH", message);
 }
 
 /** Resolves once the piece is flushed. If the client stalls, this waits until it disconnects. */

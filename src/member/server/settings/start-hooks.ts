@@ -36,8 +36,6 @@ export interface StartSurroundings extends StartHooks {
   readonly claim?: DirectoryClaim | undefined;
   /** Whether the node's backups wait until its store has been compared with them. @internal */
   readonly holdsBackups?: boolean | undefined;
-  /** @deprecated Ignored, because no other thread holds a copy of the data. @internal */
-  readonly storeCopies?: number | undefined;
   /** Text about this node that every member records, such as its name and URLs. @internal */
   readonly profile?: string | undefined;
   /** Set if the certificate in the settings is only used to call other members. @internal */

@@ -1,8 +1,7 @@
 /**
  * Size limits for messages between nodes. A log entry that cannot be replicated would block the
  * cluster permanently, so members send and accept any entry, even one that was written under other
- * settings (rule: member-limits). Commands and batches still stay within `requestBytesMax`, because
- * older versions accept no more.
+ * settings (rule: member-limits). Commands and batches still stay within `requestBytesMax`.
  */
 import {
   commandBytesWithin,

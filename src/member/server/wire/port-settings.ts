@@ -1,4 +1,4 @@
-import { choice, integer, type SettingRules } from "../../../base/settings/setting-rule.ts";
+import { integer, type SettingRules } from "../../../base/settings/setting-rule.ts";
 import type { SettingConflict } from "../../../raft/options.ts";
 import type { KvLimits } from "../../../store/kv/limits.ts";
 import { STREAM_DEFAULTS } from "../../node/streams/limits.ts";
@@ -44,8 +44,6 @@ export interface PortSettings {
   readonly slowRequestMs: number;
   /** A response is dropped if the client reads none of it for this many milliseconds. */
   readonly slowReaderMs: number;
-  /** @deprecated Has no effect; `library` logs a warning. */
-  readonly grpcFraming?: "own" | "library";
 }
 
 export const PORT_DEFAULTS: Required<PortSettings> = Object.freeze({
@@ -66,7 +64,6 @@ export const PORT_DEFAULTS: Required<PortSettings> = Object.freeze({
   idlePingsMax: 240,
   slowRequestMs: 30_000,
   slowReaderMs: 60_000,
-  grpcFraming: "own",
 });
 
 /** The longest delay that a timer supports. */
@@ -90,7 +87,6 @@ export const PORT_RULES: SettingRules<Required<PortSettings>> = {
   idlePingsMax: integer(1, 1_000_000),
   slowRequestMs: integer(10, timerMsMax),
   slowReaderMs: integer(10, timerMsMax),
-  grpcFraming: choice("own", "library"),
 };
 
 /** Finds port settings that conflict with each other or with the key and value limits. */

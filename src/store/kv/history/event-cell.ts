@@ -179,7 +179,7 @@ export class EventCell {
     const { pager } = trees.events;
     const previous = this.#previous()?.record(pager, true);
     const record = this.isLink ? this.#follow(key, trees) : this.record(parts)?.record(pager, true);
-    return { revision, key, record, previous, deletedRevision: 0 };
+    return { revision, key, record, previous };
   }
 
   #follow(key: string, { events, records }: EventTrees): KvRecord {

@@ -1,9 +1,7 @@
 import type { Forest } from "../pages/forest.ts";
-import { SearchKey } from "../pages/search-key.ts";
+import type { SearchKey } from "../pages/search-key.ts";
 import type { KeyRange } from "../prefix-range.ts";
-import type { KvRecord } from "../records/record.ts";
-import { RecordParts } from "../records/record-parts.ts";
-import { type ValueLocation, ValueSlabs } from "../records/value-slabs.ts";
+import type { RecordParts } from "../records/record-parts.ts";
 import {
   EventLog,
   type LogPosition,
@@ -48,8 +46,6 @@ export interface HistorySize {
 export class History implements HistoryEvents {
   /** Cached key counts for paged reads of past revisions. Not part of the replicated state. */
   readonly counts = new PageCounts();
-  /** @deprecated The store no longer uses it. */
-  readonly values = new ValueSlabs();
 
   readonly #log: EventLog;
   readonly #presence: PresenceChanges;
@@ -117,27 +113,6 @@ export class History implements HistoryEvents {
     previous: RecordParts | undefined,
   ): void {
     this.#log.add(revision, key, record, previous);
-  }
-
-  /** @deprecated Use `append`. */
-  add(
-    revision: number,
-    key: string,
-    record: KvRecord | undefined,
-    previous: KvRecord | undefined,
-  ): void {
-    const parts = (given: KvRecord | undefined) => {
-      if (given === undefined) return undefined;
-      const { memory, from, to } = given;
-      const numbered = new RecordParts().setNumbers(given);
-      return numbered.setValue(this.#log.events.space, new Uint8Array(memory), from, to, false);
-    };
-    this.append(revision, new SearchKey().set(key), parts(record), parts(previous));
-  }
-
-  /** @deprecated Always 0, because values are no longer kept in slabs. */
-  evacuateSlab(_moveRow: (row: number, copy: ValueLocation) => void): number {
-    return 0;
   }
 
   /** Reads the record that the event with this ordinal wrote, unless it is a delete. */
@@ -243,31 +218,6 @@ export class History implements HistoryEvents {
    */
   firstDeletes(revision: number, range: KeyRange, descending: boolean): Iterable<PresenceChange> {
     return this.#presence.deletes(revision, range, descending);
-  }
-
-  /** Lazily yields the keys of `firstDeletes`. @deprecated Use `firstDeletes`. */
-  *deletedSince(revision: number, range: KeyRange, descending: boolean): Iterable<string> {
-    for (const { key } of this.firstDeletes(revision, range, descending)) yield key;
-  }
-
-  /** Returns the revision that deleted a currently absent key. @deprecated Read the events. */
-  tombstone(key: string): number | undefined {
-    const last = [...this.#presence.of(key, this.#oldestRevision)].at(-1);
-    return last?.isDelete ? last.revision : undefined;
-  }
-
-  /**
-   * Lazily yields a range's deleted keys in order, each with the revision that deleted it.
-   * @deprecated Read the events.
-   */
-  *tombstones(
-    range: KeyRange,
-    descending: boolean,
-  ): Generator<readonly [key: string, revision: number]> {
-    for (const { key } of this.firstDeletes(this.#oldestRevision, range, descending)) {
-      const revision = this.tombstone(key);
-      if (revision !== undefined) yield [key, revision];
-    }
   }
 
   /** Returns how many more keys `range` had at `revision` than it has now. */

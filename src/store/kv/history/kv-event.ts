@@ -14,8 +14,6 @@ export interface KvEvent {
   readonly record: KvRecord | undefined;
   /** The key's previous record; `undefined` if it did not exist. */
   readonly previous: KvRecord | undefined;
-  /** @deprecated Always 0. */
-  readonly deletedRevision: number;
 }
 
 /** Called with each event in order. Return `false` to stop. */

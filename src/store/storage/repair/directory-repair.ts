@@ -137,11 +137,6 @@ export class DirectoryRepair {
     };
   }
 
-  /** @deprecated Use `readerOf`. @internal */
-  get checkpoint(): CheckpointReader | undefined {
-    return this.readerOf(this.#findings.pages.checkpoint);
-  }
-
   /** Takes the pages of a loaded state that do not fit in memory, until `close`. @internal */
   get scratch(): PageStore {
     return this.#scratch.store;
@@ -266,17 +261,6 @@ export class DirectoryRepair {
       const damages = [pathDamage(old.rootPath, what), ...old.damages];
       return { ...old, root: undefined, isWhole: false, damages };
     });
-  }
-
-  /** @deprecated Use `judgePages`. @internal */
-  async rejectPages(
-    places: readonly { path: string; offset: number; what: string }[],
-  ): Promise<void> {
-    const { checkpoint } = this.#findings.pages;
-    invariant(checkpoint !== undefined, "there is no checkpoint to reject");
-    const fileOf = (path: string) => Number(/\d+(?=\.pages$)/.exec(path));
-    const found = places.map((place) => ({ ...place, file: fileOf(place.path), isLost: true }));
-    if (found.length > 0) await this.judgePages(checkpoint, found);
   }
 
   /** Records the result of reading all pages of a checkpoint. @internal */

@@ -17,8 +17,6 @@ export interface ChannelOptions {
   readonly placeOf?: (address: string) => string;
   /** Called when the node reports a membership change. @internal */
   readonly onMembersChanged?: (() => void) | undefined;
-  /** @deprecated Has no effect. */
-  readonly grpcFraming?: "own" | "library" | undefined;
 }
 
 /**

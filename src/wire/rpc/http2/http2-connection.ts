@@ -198,28 +198,8 @@ export abstract class Http2Connection<Headers extends HeaderList = HeaderList>
   }
 
   /** Handles GOAWAY. The peer will not process streams above `lastStream`. */
-  protected onGoaway(lastStream: number): void {
-    this.saidGoodbye(lastStream);
-  }
-
-  /** @deprecated Override `onGoaway`. */
-  protected saidGoodbye(_lastStream: number): void {
+  protected onGoaway(_lastStream: number): void {
     // A client that sends GOAWAY closes the connection itself.
-  }
-
-  /** @deprecated Use `sendGoaway`. */
-  protected sayGoodbye(code: H2Code, reason: string): void {
-    this.sendGoaway(code, reason);
-  }
-
-  /** @deprecated Use `settingsAcked`. */
-  get hasAgreed(): boolean {
-    return this.settingsAcked;
-  }
-
-  /** @deprecated Use `flushWindowUpdate`. */
-  tellReceipt(bytesMin: number): boolean {
-    return this.flushWindowUpdate(bytesMin);
   }
 
   protected setting(id: number, value: number): void {

@@ -78,8 +78,8 @@ function processOf(thread: Thread, worker: WorkerContext | undefined): EventEmit
   return Object.assign(emitter, {
     pid,
     platform: machine.traits.platform,
-    versions: { node: "20.0.0" },
-    version: "v20.0.0",
+    versions: { node: process.versions.node },
+    version: process.version,
     env: {},
     argv: ["node", "main.js"],
     argv0: "node",

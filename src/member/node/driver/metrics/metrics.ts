@@ -88,19 +88,8 @@ export class Counters {
   snapshotMessagesMalformed = 0;
 }
 
-/** Optional in `DriverMetrics`, which programs for earlier releases may create without them. */
-type LaterCounter =
-  | "checkpointsMade"
-  | "checkpointsFailed"
-  | "checkpointBytes"
-  | "expiryWaits"
-  | "snapshotsCanceled"
-  | "pageCleanings"
-  | "pageScrubs";
-type MetricCounters = Omit<Counters, LaterCounter> & Partial<Pick<Counters, LaterCounter>>;
-
 /** The counters together with the current gauge values. */
-export type DriverMetrics = Readonly<MetricCounters> & {
+export type DriverMetrics = Readonly<Counters> & {
   /** The pages and large values that are known to be damaged. */
   readonly pagesDamaged?: number;
   /** Number of times that the apply loop yielded to the event loop. */

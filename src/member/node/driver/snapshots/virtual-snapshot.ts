@@ -137,7 +137,7 @@ export class VirtualSnapshot {
   #freeze(): FrozenSnapshot {
     const { stateMachine, clock } = this.#setup;
     const index = stateMachine.lastApplied;
-    // With the same bytes, a receiver resumes. Up to 0.4.0, it would ignore different ones.
+    // With the same bytes, a receiver resumes.
     if (this.#last?.index !== index) this.#last = { index, createdAtMs: clock.wallMs() };
     return new FrozenSnapshot(this.#setup, this.#last.createdAtMs);
   }

@@ -48,7 +48,7 @@ export class AdmissionControl {
     this.#checkWaiting(bytes);
   }
 
-  /** A member of an older version cannot accept a command that exceeds its own settings. */
+  /** A command must fit the settings of every member (rule: member-limits). */
   #checkSize(bytes: number): void {
     const shared = this.#setup.commandLimit?.();
     const bytesMax = Math.min(this.#setup.commandBytesMax, shared?.bytesMax ?? Infinity);

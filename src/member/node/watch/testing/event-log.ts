@@ -71,7 +71,7 @@ export class EventLog implements WatchSource {
       const record = value === undefined ? undefined : recordOf(value, revision, previous);
       if (record === undefined) this.#records.delete(key);
       else this.#records.set(key, record);
-      return [{ revision, key, record, previous, deletedRevision: 0 }];
+      return [{ revision, key, record, previous }];
     });
     if (events.length > 0) this.revision = revision;
     this.all.push(...events);
