@@ -34,7 +34,7 @@ const prefix = "d-engine: task ";
 const depthMax = 200;
 
 /** A handler file or a development server may load another copy of this module. */
-const sharedKey = Symbol.for("d-engine.tasks");
+const sharedKey = Symbol.for("d-engine.tasks.2");
 const globals = globalThis as { [sharedKey]?: Shared };
 globals[sharedKey] ??= {
   tasks: 0,

@@ -1,6 +1,7 @@
 // @group long
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { NodeId } from "../../base/ids.ts";
+import { AddressRecorder } from "../../member/node/members/address-recorder.ts";
 import { ANY_NODE } from "../cluster/node-outside.ts";
 import type { SimulatedNode } from "../cluster/simulated-node.ts";
 import { MemberMover } from "../swarm/move-members.ts";
@@ -49,7 +50,9 @@ describe("members that change address", () => {
     await script.end();
   });
 
-  it("are reachable by a follower's clients even while a down member blocks recording the new address", async () => {
+  it("are reachable by a follower's clients before the new address is recorded, which needs no absent member", async () => {
+    const recording = vi.spyOn(AddressRecorder.prototype, "tick").mockReturnValue();
+    onTestFinished(() => recording.mockRestore());
     const script = await Script.startCalm();
     const [away] = script.cluster.nodes as [SimulatedNode];
     const rest = script.others(away);
@@ -64,7 +67,10 @@ describe("members that change address", () => {
     });
     await script.until("the write", () => write.status !== "pending");
     expect(write.status).toBe("ok");
-    expect(script.cluster.coverage.counts.get("new address recorded")).toBe(0);
+    const recorded = () => script.cluster.coverage.counts.get("new address recorded");
+    expect(recorded()).toBe(0);
+    recording.mockRestore();
+    await script.until("the record", () => recorded() !== 0);
     away.start();
     await script.end();
   });
