@@ -60,7 +60,7 @@ describe("runPlan", () => {
   });
 
   it("readmits an empty initial member that was told to join, even with automatic replacement off", async () => {
-    const result = await runPlan({ ...drawDirectoryPlan(21_009), seed: 2 }, { tailLines: 40 });
+    const result = await runPlan({ ...drawDirectoryPlan(21_009), seed: 6 }, { tailLines: 40 });
     expect(result.violation, result.tail.join("\n")).toBeUndefined();
     expect(result.coverage.get("lost member taken in again")).toBeGreaterThan(0);
   });
