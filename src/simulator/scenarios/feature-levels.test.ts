@@ -35,6 +35,11 @@ function watchLevels(): () => number[] {
   return () => raise.mock.calls.map(([level]) => level);
 }
 
+function skipFirstCommand(): void {
+  const first = vi.spyOn(FeatureLevels, "firstCommand").mockReturnValue(undefined);
+  onTestFinished(() => first.mockRestore());
+}
+
 describe("feature levels", () => {
   it.each([1, 3])("are recorded by a cluster of %i before anything needs them", async (voters) => {
     const levels = watchLevels();
@@ -46,6 +51,7 @@ describe("feature levels", () => {
 
   it("are recorded before a member is added", async () => {
     const levels = watchLevels();
+    skipFirstCommand();
     const tick = vi.spyOn(FeatureLevels.prototype, "tick").mockReturnValue();
     onTestFinished(() => tick.mockRestore());
     const script = await Script.startCalm({ voters: 1 });
@@ -58,6 +64,7 @@ describe("feature levels", () => {
 
   it("let a store that has recorded none use every feature while a member is absent", async () => {
     // Version 0.6.0 records a level only when a command needs it.
+    skipFirstCommand();
     const record = vi.spyOn(FeatureLevels.prototype, "record").mockReturnValue(false);
     onTestFinished(() => record.mockRestore());
     const levels = watchLevels();

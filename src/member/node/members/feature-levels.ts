@@ -43,6 +43,15 @@ export class FeatureLevels implements FeatureGate {
     this.#setup = setup;
   }
 
+  /**
+   * Returns the command with which a new leader without peers records the base level. It shares the
+   * sync of the no-op entry. With peers, the term marker does that.
+   */
+  static firstCommand(recorded: number): Uint8Array | undefined {
+    if (recorded >= BASE_LEVEL) return undefined;
+    return encodeSystemCommand({ kind: "raiseLevel", level: BASE_LEVEL });
+  }
+
   refusal(level: number): EngineError | undefined {
     if (this.#setup.recorded() >= level) return undefined;
     const behind = this.#members().filter(({ id }) => this.#levelOf(id) < level);

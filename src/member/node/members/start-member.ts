@@ -142,6 +142,8 @@ export async function startMember<Result, Way extends PeerWay>(
   const search = searchOf(setup, { directory: stateMachine, starts, founding, peers });
   const announcedPlaces = announcedPlacesOf(setup, peers);
   const alarms = new AlarmLog(stateMachine);
+  const levelCommand = () =>
+    setup.skipsMaintenance ? undefined : FeatureLevels.firstCommand(stateMachine.level);
   const driver = await Driver.start({
     ...setup,
     stateMachine,
@@ -152,7 +154,7 @@ export async function startMember<Result, Way extends PeerWay>(
     announcedPlaces,
     commandLimit: () => limits.command,
     takingPart: founding && integrity?.gate(founding),
-    firstCommandOf: (noop) => integrity?.firstCommandOf(noop),
+    firstCommandOf: (noop) => integrity && (integrity.firstCommandOf(noop) ?? levelCommand()),
     onLogged: (entries) => {
       for (const reader of [directories, alarms, registrar]) reader?.logged(entries);
     },

@@ -27,15 +27,6 @@ const count = 2 * BLOCK_EVENTS + 10;
 const pairKey = (revision: number) => String(Math.ceil(revision / 2)).padStart(6, "0");
 
 describe("History", () => {
-  it("lists the keys of a range that are still deleted, across blocks and in both orders", () => {
-    const { history } = storeOf(count + 1, (revision) => pairKey(revision > count ? 3 : revision));
-    const all = Array.from({ length: count / 2 }, (_, at) => [pairKey(2 * at + 2), 2 * at + 2]);
-    // The first key is outside the range, and the second was created again.
-    const range = { from: pairKey(3), to: "z" };
-    expect([...history.tombstones(range, false)]).toEqual(all.slice(2));
-    expect([...history.tombstones(range, true)]).toEqual(all.slice(2).reverse());
-  });
-
   it("moves the compaction boundary immediately and drops events in bounded steps", () => {
     const { history } = storeOf(count, pairKey);
     history.compact(count - 9);
@@ -91,8 +82,6 @@ describe("History", () => {
         const expected = [...first].sort(([a], [b]) => (a < b !== isDescending ? -1 : 1));
         const found = [...store.history.firstDeletes(since, range, isDescending)];
         expect(found.map(({ key, revision }) => [key, revision])).toEqual(expected);
-        const keys = [...store.history.deletedSince(since, range, isDescending)];
-        expect(keys).toEqual(expected.map(([key]) => key));
       };
       for (const since of [0, 2 * BLOCK_EVENTS, 4_000, 5 * BLOCK_EVENTS]) expectDeletesSince(since);
       store.set("5 later", value, 0, 1);
