@@ -10,11 +10,8 @@ const root = import.meta.dirname.replaceAll("\\", "/");
 // Keeps each source file without its types, for all workers and the programs that they start.
 process.env.NODE_COMPILE_CACHE ??= join(root, ".tmp", "compile-cache");
 
-/** Node.js loads these itself. Vitest would turn every use of an import into a call. */
-const external = [
-  /\/lib\/.*\.cjs$/,
-  new RegExp(`^${RegExp.escape(root)}/src/.*(?<!\\.test)\\.ts$`),
-];
+const shipped = /\/lib\/.*\.cjs$/;
+const source = new RegExp(`^${RegExp.escape(root)}/src/.*(?<!\\.test)\\.ts$`);
 
 const setupFiles = [
   "tools/checks/isolate-tests.ts",
@@ -31,7 +28,6 @@ const shared = {
   hookTimeout: 120_000,
   // Tests keep no state in modules, so each worker can load them once.
   isolate: false,
-  server: { deps: { external } },
   // These tests often wait, but a node that is starved for an election timeout loses leadership.
   maxWorkers: 3,
   maxConcurrency: 3,
@@ -70,6 +66,9 @@ export default defineConfig(({ mode }) => {
     // `.ci/run` sets this if `npm test` has just passed them.
     return isQuick ? !process.env.WITHOUT_QUICK_TESTS : mode !== "quick";
   });
+  // Node.js loads these itself, because vitest would turn every use of an import into a call. Its
+  // coverage is right only for the modules that it has loaded.
+  const external = mode === "coverage" ? [shipped] : [shipped, source];
   return {
     test: {
       reporters: ["default", failedTests, ...(slowBuilds ? [slowBuilds] : [])],
@@ -79,6 +78,7 @@ export default defineConfig(({ mode }) => {
           ...shared,
           ...settings[name],
           name,
+          server: { deps: { external } },
           include: tests.filter(({ group }) => group === name).map(({ path }) => path),
           sequence: { groupOrder: at },
         },

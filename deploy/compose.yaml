@@ -5,7 +5,7 @@ name: d-engine
 
 # All nodes use these settings, at every start. Each node derives its id from its host name.
 x-node: &node
-  image: d-engine:0.6.0
+  image: d-engine:0.7.0
   environment:
     D_ENGINE__CLUSTER__INITIAL_CLUSTER: "node-{1..3}:9081"
     # A node that has lost its volume rejoins automatically, once the old member has been silent for a minute.

@@ -80,7 +80,7 @@ job "d-engine" {
     task "node" {
       driver = "docker"
       config {
-        image = "d-engine:0.6.0"
+        image = "d-engine:0.7.0"
         # This gives the container its machine's host name, from which the node derives its id.
         network_mode = "host"
       }

@@ -78,7 +78,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: d-engine
-          image: d-engine:0.6.0
+          image: d-engine:0.7.0
           args: [start, --log-level, info]
           env:
             # All pods use this value, at every start. Each pod derives its node id from its name.

@@ -1,5 +1,5 @@
 import { EngineError } from "../base/errors.ts";
-import { nearest } from "../client/api/arguments/nearest.ts";
+import { nearest } from "../base/nearest.ts";
 import { Prng } from "../simulator/prng.ts";
 import type { ClusterPlan } from "../simulator/swarm/plan.ts";
 import { FAULT_CLASSES, type FaultClass } from "./faults/fault-class.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { connectLazilyOver } from "../../src/client/remote/connect.ts";
 import { resolved } from "../../src/member/node/driver/testing/outcome.ts";

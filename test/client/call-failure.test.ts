@@ -1,4 +1,3 @@
-// @group processes
 import { Metadata, type ServiceError, status } from "@grpc/grpc-js";
 import { describe, expect, it } from "vitest";
 import { failureOfStatus } from "../../src/client/protocol/call-failure.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it } from "vitest";
 import { EngineError } from "../../src/base/errors.ts";
 import type { CallOptions } from "../../src/client/api/client-types.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { EngineError } from "../../src/base/errors.ts";
 import { AbstractKvClient } from "../../src/client/api/kv/abstract-kv-client.ts";

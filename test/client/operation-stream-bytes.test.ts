@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { OperationLink } from "../../src/client/connections/operations/operation-link.ts";
 import { PROXY_LIMITS } from "../../src/client/connections/request-limits.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import type { OperationRequest } from "../../src/client/connections/operations/operation-call.ts";
 import { OperationLink } from "../../src/client/connections/operations/operation-link.ts";

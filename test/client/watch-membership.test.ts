@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
 import type { MembershipSnapshot, RemoteClient } from "../../src/client/index.ts";

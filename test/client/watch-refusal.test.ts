@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import type { RemoteClient } from "../../src/client/index.ts";
 import type { WatchInput } from "../../src/client/protocol/watch-messages.ts";

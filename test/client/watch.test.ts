@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { isEngineError } from "../../src/base/errors.ts";
 import type { RemoteClient, Watch, WatchBatch, WatchEvent } from "../../src/client/index.ts";

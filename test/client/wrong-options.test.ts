@@ -1,4 +1,3 @@
-// @group processes
 import { beforeAll, expect, it } from "vitest";
 import type { EngineClient } from "../../src/client/index.ts";
 import type { ClientTransport } from "../../src/client/protocol/client-transport.ts";

@@ -1,6 +1,7 @@
 // @group processes
-import { get } from "node:http";
+
 import { readFileSync } from "node:fs";
+import { get } from "node:http";
 import { stripTypeScriptTypes } from "node:module";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";

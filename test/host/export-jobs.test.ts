@@ -1,4 +1,3 @@
-// @group processes
 import { join } from "node:path";
 import { Queue, setDefaultBackendFactory, Worker } from "bullmq";
 import * as fc from "fast-check";

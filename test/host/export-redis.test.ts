@@ -1,4 +1,3 @@
-// @group processes
 import { globSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Redis } from "ioredis";

@@ -1,4 +1,3 @@
-// @group processes
 import { AsyncLocalStorage } from "node:async_hooks";
 import { globSync } from "node:fs";
 import { IncomingMessage, ServerResponse } from "node:http";

@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { discover, map, register, tryLock, withLock } from "../../src/coordination/index.ts";
 import { EmbeddedEngine } from "../../src/index.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { randomInt } from "node:crypto";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";

@@ -1,4 +1,3 @@
-// @group processes
 import * as fc from "fast-check";
 import * as v from "valibot";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";

@@ -1,4 +1,3 @@
-// @group processes
 import * as v from "valibot";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";

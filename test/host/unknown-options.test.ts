@@ -1,4 +1,4 @@
-// @group processes
+// @group processes quick
 /*
  * Walks the calls of the API reference, and gives each an option that it does not know. A new call is tested as
  * soon as the reference has it. It may need a receiver, or a sample for a new name of a parameter.

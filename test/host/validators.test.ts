@@ -1,4 +1,3 @@
-// @group processes
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, expectTypeOf, it } from "vitest";
 import { z } from "zod";

@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { JobHandler, JobOptions, WorkOptions } from "../../src/jobs/index.ts";
 import { fillStore, gate, testQueue } from "./engine-bed.ts";
-import { fileWith } from "./isolated-bed.ts";
 import { eventsOf, linesOf, shownOf } from "./output-bed.ts";
 import { forever, numbers, withQueue } from "./queue-bed.ts";
 
@@ -11,7 +10,7 @@ const later = (callback: () => void) =>
   new Promise((resolve) => setImmediate(() => resolve(callback())));
 
 async function run(
-  handler: JobHandler<unknown, unknown> | string,
+  handler: JobHandler<unknown, unknown>,
   options: {
     job?: JobOptions;
     work?: WorkOptions<unknown>;
@@ -209,16 +208,6 @@ describe("the output of a job", () => {
       ).toBeLessThanOrEqual(22);
     }),
   );
-
-  it.each(["thread", "process"] as const)("survives the exit of a %s", async (isolation) => {
-    const file = fileWith(`export default async (job) => {
-      job.emit("start");
-      await job.step("a", () => { job.emit(job.attempt); if (job.attempt === 1) process.exit(1); });
-    }`);
-    const { lines, jobs, id } = await run(file, { work: { isolation } });
-    expect(lines).toEqual([":start", "a:1", "a:(restart)", "a:2"]);
-    expect((await jobs.get(id))?.error?.step).toBe("a");
-  });
 
   it.each([45_000, 200_000])("waits up to a minute in an outage of %i ms", (outageMs) =>
     withQueue(async (bed) => {

@@ -6,8 +6,11 @@ export type LogFields = Readonly<Record<string, unknown>>;
  * or block, because they are called during role changes and failure handling.
  */
 export interface Logger {
+  /** Logs an ordinary event, such as a new leader. */
   info(message: string, fields?: LogFields): void;
+  /** Logs a problem that the node can outlast. */
   warn(message: string, fields?: LogFields): void;
+  /** Logs a failure that needs an operator. */
   error(message: string, fields?: LogFields): void;
   /**
    * Number of lines dropped because the output was not being read, if the logger can drop lines.

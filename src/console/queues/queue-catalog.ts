@@ -1,6 +1,6 @@
 import { inspectQueue } from "../../adapters/bullmq/inspect/inspect-queue.ts";
 import { isEngineError } from "../../base/errors.ts";
-import { nearest } from "../../client/api/arguments/nearest.ts";
+import { nearest } from "../../base/nearest.ts";
 import type { EngineClient } from "../../client/api/engine-client.ts";
 import { recipePrefix, recipesRoot } from "../../coordination/recipe-keys.ts";
 import { queue } from "../../jobs/api/queue.ts";

@@ -1,4 +1,4 @@
-import { nearest } from "../../client/api/arguments/nearest.ts";
+import { nearest } from "../../base/nearest.ts";
 import { type ConfigSetting, SETTINGS, settingNamed } from "./schema.ts";
 import { snakeCase } from "./setting-table.ts";
 import { UPSTREAM_KEYS, UPSTREAM_REFUSED, type UpstreamKey } from "./upstream-keys.ts";

@@ -1,6 +1,6 @@
 import { isEngineError } from "../../base/errors.ts";
+import { nearest } from "../../base/nearest.ts";
 import { demandOf, problemOf, type SettingRule } from "../../base/settings/setting-rule.ts";
-import { nearest } from "../../client/api/arguments/nearest.ts";
 import { secretsText } from "../../member/backup/format/backup-key.ts";
 import { isZone, ZONE_DEMAND } from "../../member/server/settings/place-settings.ts";
 import { ENGINE_RULES } from "../../member/server/settings/setting-rules.ts";

@@ -12,7 +12,7 @@
  */
 import { isUtf8 } from "node:buffer";
 import { EngineError } from "../../base/errors.ts";
-import { nearest } from "../../client/api/arguments/nearest.ts";
+import { nearest } from "../../base/nearest.ts";
 import type { StoredKey } from "../../member/backup/restore/stored-keys.ts";
 import { strangeCharacter } from "../../platform/user-files/user-text.ts";
 

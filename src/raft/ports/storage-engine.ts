@@ -67,6 +67,7 @@ export interface OpenStorageOptions {
    * node asks to join a cluster. The storage stays locked in the meantime.
    */
   readonly createIdentity: () => NodeIdentity | Promise<NodeIdentity>;
+  /** Called while the log is read. */
   readonly onProgress?: (progress: RecoveryProgress) => void;
   /** Receives a human-readable notice about a handled anomaly, such as a truncated torn write. */
   readonly onNotice?: (notice: string) => void;
@@ -90,6 +91,7 @@ export interface OpenedStorage {
 
 /** A node's durable storage. `open` acquires it exclusively. */
 export interface StorageEngine {
+  /** Acquires the storage, and recovers what it holds. */
   open(options: OpenStorageOptions): Promise<OpenedStorage>;
 }
 

@@ -1,4 +1,3 @@
-// @group processes
 import { beforeEach, describe, expect, it } from "vitest";
 import { backendOver } from "../../../src/client/api/kv/backend.ts";
 import { HostSession } from "../../../src/member/server/local/host-session.ts";

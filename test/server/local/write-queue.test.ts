@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { EngineError } from "../../../src/base/errors.ts";
 import type { AbstractKvClient } from "../../../src/client/api/kv/abstract-kv-client.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";

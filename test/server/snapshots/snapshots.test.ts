@@ -1,4 +1,3 @@
-// @group processes
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { isEngineError } from "../../../src/base/errors.ts";

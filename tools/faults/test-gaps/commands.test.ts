@@ -37,9 +37,10 @@ function demo(testBody = "expect([limit(1), limit(10)]).toEqual([1, 9]);") {
   write("package.json", '{ "type": "module" }');
   write(
     "vitest.config.ts",
-    `const external = [/\\/src\\/.*(?<!\\.test)\\.ts$/];
-    const test = { name: "${UNIT_PROJECT}", server: { deps: { external } } };
-    export default () => ({ test: { projects: [{ test }] } });`,
+    `export default ({ mode }) => {
+      const external = mode === "coverage" ? [] : [/\\/src\\/.*(?<!\\.test)\\.ts$/];
+      return { test: { projects: [{ test: { name: "${UNIT_PROJECT}", server: { deps: { external } } } }] } };
+    };`,
   );
   write(limit, committed);
   write(

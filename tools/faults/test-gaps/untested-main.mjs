@@ -35,7 +35,12 @@ async function measure(files, tests) {
     ...[...patterns].map((pattern) => `include=${pattern}`),
   ].map((option) => `--coverage.${option}`);
   // The tests are counted, which makes them several times slower.
-  const options = [`--project=${UNIT_PROJECT}`, "--reporter=dot", "--testTimeout=300000"];
+  const options = [
+    `--project=${UNIT_PROJECT}`,
+    "--mode=coverage",
+    "--reporter=dot",
+    "--testTimeout=300000",
+  ];
   const args = ["node_modules/vitest/vitest.mjs", "run", ...options, ...coverage, ...tests];
   const { code, output } = await runChild(process.execPath, args, { cwd: root });
   const report = join(folder, "coverage", "coverage-final.json");

@@ -1,4 +1,4 @@
-import { nearest } from "../../../client/api/arguments/nearest.ts";
+import { nearest } from "../../../base/nearest.ts";
 import type { Environment } from "../../../host/config/environment.ts";
 import { readConfigFile } from "./config-file.ts";
 import { EtcdFlags, type FlagSource, flagError } from "./etcd-flags.ts";

@@ -13,7 +13,12 @@ import { type Launched, launchProcess, launchThread } from "./launch.ts";
 import { LentTransaction } from "./lent-transaction.ts";
 import { type PackedError, packError, unpackError } from "./packed-errors.ts";
 import { type Message, Peer } from "./peer.ts";
-import { COMPLETION_WRITE, type HandlerEnd, type RunnerCalls, type WorkerCalls } from "./protocol.ts";
+import {
+  COMPLETION_WRITE,
+  type HandlerEnd,
+  type RunnerCalls,
+  type WorkerCalls,
+} from "./protocol.ts";
 
 export interface RunnerSetup {
   readonly isolation: "thread" | "process";

@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it, vi } from "vitest";
 import { EngineError } from "../../../base/errors.ts";
 import { restorableSpans } from "../catalog/restorable-spans.ts";

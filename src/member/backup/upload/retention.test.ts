@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it } from "vitest";
 import { recordChoice } from "../catalog/line-records.ts";
 import { BackedUpStore, wrote } from "../testing/backed-up-store.ts";

@@ -1,4 +1,3 @@
-// @group processes
 import { describe, expect, it } from "vitest";
 import type { LogId } from "../../../base/ids.ts";
 import type { Random } from "../../../base/ports/random.ts";

@@ -15,9 +15,15 @@ import type { Thread } from "./thread.ts";
 import { timers } from "./timers.ts";
 import { type WorkerContext, workerModule } from "./workers.ts";
 
+/** Hides what a real engine in this process shares under symbols, such as its open directories. */
+const namedGlobals = new Proxy(globalThis, {
+  get: (real, key) => (typeof key === "string" ? Reflect.get(real, key) : undefined),
+  has: (real, key) => typeof key === "string" && key in real,
+});
+
 /** The state of Node.js in one simulated thread. Its built-in modules lead to the simulated machine. */
 export class Runtime {
-  readonly global: object = Object.create(globalThis, Object.getOwnPropertyDescriptors(GLOBALS));
+  readonly global: object = Object.create(namedGlobals, Object.getOwnPropertyDescriptors(GLOBALS));
   readonly process: EventEmitter;
   /** The exports of the modules that this thread does not share with others. */
   readonly modules = new Map<unknown, object>();
