@@ -1,4 +1,3 @@
-import { isEngineError } from "../base/errors.ts";
 import type { AuthAdmin } from "../client/api/admin/auth-admin.ts";
 import type { ClusterAdmin } from "../client/api/admin/cluster-admin.ts";
 import { checkNoOptions } from "../client/api/arguments/no-options.ts";
@@ -53,10 +52,5 @@ export abstract class EngineProxy extends EngineHandle {
 
 /** See `RecipeScope.memberClocks`. */
 export async function memberClocksOf(control: ControlPort): Promise<readonly MemberClock[]> {
-  try {
-    return (await control({ method: "memberClocks", args: [] })) as MemberClock[];
-  } catch (error) {
-    if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
-    return [];
-  }
+  return (await control({ method: "memberClocks", args: [] })) as MemberClock[];
 }

@@ -196,15 +196,6 @@ describe.skipIf(process.platform === "win32")(
         expect([await takeTemporarily(), await takeTemporarily()]).toEqual(["locked", "held"]);
         expect(await take()).toBe("locked");
       });
-
-      it("yields the lock to an older version, which expects the connection to close without a handshake", async () => {
-        await takeTemporarily();
-        const [holder = ""] = await sockets();
-        await listen("0".repeat(16), () => undefined);
-        const asking = localSystem.net.connect(path.join(directory, holder));
-        expect(await asking.toArray()).toEqual([]);
-        expect(await sockets()).toEqual(["0".repeat(16)]);
-      });
     });
 
     it("has exactly one winner among concurrent contenders, despite files left by dead contenders", async () => {

@@ -15,7 +15,7 @@ const partCharsMax = 63;
 /** Returns the suffix that names this process in the IDs that it creates: `@PID@MACHINE@NAME`. */
 export function processLabel(): string {
   const { argv } = process;
-  // On Windows, the title belongs to the console window. This package may not import `platform`.
+  // On Windows, the title belongs to the console window. This folder may not import `platform`.
   const title = sep === "\\" ? process.argv0 : process.title;
   if (label?.title !== title) {
     const isDefault = /(?:^|[\\/])node(?:\.exe)?$/.test(title) || title === process.argv0;

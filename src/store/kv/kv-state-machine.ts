@@ -376,7 +376,7 @@ export class KvStateMachine implements StateMachine<WriteOutcome>, KvReader {
   }
 
   /**
-   * The state for `answerRange` and `planTxn`, valid until the next command. Not available while a
+   * The state for `answerRange` and `planInParts`, valid until the next command. Not available while a
    * command is partly applied.
    */
   get readSource(): ReadSource {

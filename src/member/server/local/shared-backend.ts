@@ -208,9 +208,6 @@ export class SharedBackend implements Backend, WriteOrder {
     try {
       const result = await callHost(caller, { method: "admin.members", args: [] }, bounds);
       return (result as ClusterMembers).members;
-    } catch (error) {
-      if (!isEngineError(error, "UNIMPLEMENTED")) throw error;
-      return await backend.members(options);
     } finally {
       caller.close();
     }

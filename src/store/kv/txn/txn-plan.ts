@@ -5,7 +5,7 @@ import { deleteRefusal } from "../handlers/delete-range.ts";
 import { keepRefusal } from "../handlers/put.ts";
 import { revisionRefusal } from "../history/revision-refusals.ts";
 import type { KvStore } from "../kv-store.ts";
-import { type InParts, runToCompletion } from "../parts.ts";
+import type { InParts } from "../parts.ts";
 import type { WriteRefusal } from "../write-outcome.ts";
 import {
   type CompareSource,
@@ -28,12 +28,8 @@ export type PlannedOperation = PutCommand | DeleteRangeCommand | RangeQuery | Tx
  * Chooses the branches of a transaction and its nested transactions. As in etcd, all compares,
  * including nested ones, see the state before the first change. The whole plan is therefore known,
  * and can be rejected, before anything changes.
+ * `store` must not change between the steps.
  */
-export function planTxn(store: CompareSource, txn: TxnCommand): TxnPlan {
-  return runToCompletion(planInParts(store, txn));
-}
-
-/** An incremental `planTxn`, for many or large compares. `store` must not change between steps. */
 export function* planInParts(
   store: CompareSource,
   txn: TxnCommand,

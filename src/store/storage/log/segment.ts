@@ -52,9 +52,4 @@ export class Segment {
   hasRoomFor(batchBytes: number): boolean {
     return this.end + batchBytes + SECTOR_BYTES <= this.bytes;
   }
-
-  /** Whether another segment can follow this one. */
-  get canRoll(): boolean {
-    return this.end + SECTOR_BYTES <= this.bytes;
-  }
 }

@@ -33,8 +33,6 @@ export interface LockSocketOptions extends SocketOptions {
 
 /** Our own listening socket in a lock directory; see `directory-lock.ts`. */
 export class LockSocket {
-  readonly #directory: string;
-  readonly #id: string;
   readonly #system: LocalSystem;
   readonly #onYield: (() => void) | undefined;
   /** Maps each connection to whether it has received our pid. */
@@ -43,9 +41,7 @@ export class LockSocket {
   #isHeld = false;
   #closed: Promise<void> | undefined;
 
-  private constructor(directory: string, id: string, options: LockSocketOptions) {
-    this.#directory = directory;
-    this.#id = id;
+  private constructor(options: LockSocketOptions) {
     this.#system = options.system ?? localSystem;
     this.#onYield = options.onYield;
   }
@@ -55,7 +51,7 @@ export class LockSocket {
     id: string,
     options: LockSocketOptions,
   ): Promise<LockSocket> {
-    const own = new LockSocket(directory, id, options);
+    const own = new LockSocket(options);
     const server = own.#system.net.createServer((socket) => own.#accept(socket));
     own.#socket = await NamedSocket.publish(directory, id, server, options);
     return own;
@@ -91,17 +87,8 @@ export class LockSocket {
     this.#connections.set(socket, false);
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.#connections.delete(socket));
-    if (this.#onYield === undefined) this.#sendHandshake(socket, "");
-    else void this.#acceptAsTemporary(socket, this.#onYield);
-  }
-
-  async #acceptAsTemporary(socket: Socket, onYield: () => void): Promise<void> {
-    socket.on("data", onYield);
-    // Older versions cannot ask us to yield. They publish a socket, wait a second for our
-    // handshake, and proceed if the connection closes first.
-    const names = await listContenders(this.#directory, this.#system).catch(() => []);
-    if (this.#isHeld && names.some((name) => name !== this.#id)) onYield();
-    else if (this.#connections.has(socket)) this.#sendHandshake(socket, "temporary\n");
+    if (this.#onYield !== undefined) socket.on("data", this.#onYield);
+    this.#sendHandshake(socket, this.#onYield === undefined ? "" : "temporary\n");
   }
 
   #sendHandshake(socket: Socket, role: string): void {

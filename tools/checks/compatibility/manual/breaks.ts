@@ -10,4 +10,13 @@ import type { Break } from "./released-manual.ts";
  *       edits: [{ file: "docs/jobs.md", was: "{ schema: Mail }", now: "{ check: Mail }" }],
  *     },
  */
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [
+  {
+    why: "Storage uses the checksums of Node.js, so a wrong function cannot make a directory unreadable.",
+    gone: [
+      "d-engine FileStorageOptions.crc32",
+      "d-engine FileStorageOptions.sha256",
+      "d-engine MemoryStorageOptions.sha256",
+    ],
+  },
+];

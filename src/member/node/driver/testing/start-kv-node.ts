@@ -9,11 +9,11 @@ import { kvStamps } from "../../kv-node/kv-stamps.ts";
 import { SystemStateMachine } from "../../members/system-state-machine.ts";
 import { Driver } from "../driver.ts";
 import { AlarmLog } from "../membership/alarm-log.ts";
-import { NullTransport } from "../null-transport.ts";
 import type { DriverObserver } from "../observer.ts";
 import { DRIVER_DEFAULTS, type DriverOptions } from "../options.ts";
 import { LeaseFeed } from "../reads/lease-feed.ts";
 import { ManualStorage } from "./manual-storage.ts";
+import { NullTransport } from "./null-transport.ts";
 import { VirtualClock } from "./virtual-clock.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 

@@ -1,5 +1,5 @@
-import type { Envelope } from "../../../raft/message.ts";
-import type { Transport } from "../../../raft/ports/transport.ts";
+import type { Envelope } from "../../../../raft/message.ts";
+import type { Transport } from "../../../../raft/ports/transport.ts";
 
 /** The transport for a node without peers. It counts and drops all messages. */
 export class NullTransport implements Transport {
