@@ -46,7 +46,7 @@ function start(body: string, from = lib) {
 
 const megabyte = 1_000_000;
 
-describe("the all-in-one package", () => {
+describe("the packed file", () => {
   it("loads only what a process uses, and needs no files for a takeover", async () => {
     const copy = join(folder, "lib");
     cpSync(lib, copy, { recursive: true });
@@ -74,10 +74,10 @@ describe("the all-in-one package", () => {
   });
 
   // An import keeps in memory all code that it may ever need. A limit in bytes would only follow the
-  // product's size, so this lists the packages instead.
-  const client = "client codec core platform proto rpc @bufbuild/protobuf";
-  const recipes = "client codec coordination core croner";
-  const engine = `adapters backup console d-engine etcd jobs kv node server storage @opentelemetry/api
+  // product's size, so this lists the folders and libraries instead.
+  const client = "base client codec platform proto raft rpc @bufbuild/protobuf";
+  const recipes = "base client codec coordination raft croner";
+  const engine = `adapters backup console etcd host jobs kv node server storage @opentelemetry/api
     aws4 bcryptjs bintrees prom-client smol-toml sorted-btree tdigest`;
   it.each([
     { entry: "client", packages: client },
@@ -91,12 +91,14 @@ describe("the all-in-one package", () => {
       require(process.argv[1]);`;
     const args = ["--eval", code, join(lib, `${entry}.cjs`)];
     const files = execFileSync(process.execPath, args, { encoding: "utf8" }).trim().split("\n");
-    // The console's page, grpc-js and the other entries have files beside this entry's.
+    // The console's page and the other entries have files beside this entry's.
     const others = files.filter((file) => !file.includes(join(lib, "shared")));
     expect(others).toEqual([join(lib, `${entry}.cjs`)]);
     expect(files).toEqual([...new Set(files)]);
     const text = files.map((file) => readFileSync(file, "utf8")).join("");
-    const origins = text.matchAll(/\/\/ (?:packages|node_modules)\/((?:@[\w-]+\/)?[\w.-]+)\//g);
+    const origins = text.matchAll(
+      /\/\/ (?:src(?:\/(?:wire|store|member))?|node_modules)\/((?:@[\w-]+\/)?[\w.-]+)\//g,
+    );
     expect(new Set([...origins].map(([, name]) => name))).toEqual(new Set(packages.split(/\s+/)));
   });
 

@@ -3,6 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const root = join(import.meta.dirname, "..", "..", "..");
+const paths = {
+  "d-engine": [join(root, "lib", "index.d.cts")],
+  "d-engine/*": [join(root, "lib", "*.d.cts")],
+};
 
 /**
  * Compiles every file of a folder as a module, with the project's strict settings and `options`.
@@ -13,7 +17,7 @@ export function compileFolder(folder: string, options: object): string[] {
   const compilerOptions = {
     ...{ noEmit: false, allowImportingTsExtensions: false, erasableSyntaxOnly: false },
     // As in a user's project, `d-engine` has the packed types.
-    ...{ paths: {}, allowJs: false, checkJs: false },
+    ...{ paths, allowJs: false, checkJs: false },
     ...{ noImplicitAny: false, rootDir: ".", moduleDetection: "force" },
     ...options,
   };

@@ -19,11 +19,11 @@ const extensions: Readonly<Record<string, string>> = { ts: "ts", js: "mjs" };
  * blocks) at a time. Addresses in the examples are replaced with free ones.
  */
 export class Rehearsal {
-  /** Temporary folder, removed by `end`. It has the checkout's packages, so "d-engine" is the workspace. */
+  /** Temporary folder, removed by `end`. It has the checkout's libraries. */
   readonly folder = mkdtempSync(join(tmpdir(), "readme-"));
-  /** A subfolder in which "d-engine" is the root package: `lib`. */
-  readonly #shipped = join(this.folder, "shipped");
-  readonly #outcomes = new Map<Block, PromiseWithResolver>();
+  /** The subfolder in which programs run. It has d-engine too. */
+  readonly project = join(this.folder, "shipped");
+  readonly #outcomes = new Map<Block, PromiseWithResolvers<Outcome>>();
   readonly #scenes: readonly Scene[];
   /** For each block, maps the addresses shown in the docs to the free ones that it runs with. */
   readonly #addresses = new Map<Block, ReadonlyMap<string, string>>();
@@ -32,18 +32,15 @@ export class Rehearsal {
 
   constructor(blocks: readonly Block[]) {
     symlinkSync(join(root, "node_modules"), join(this.folder, "node_modules"), "junction");
-    mkdirSync(join(this.#shipped, "node_modules"), { recursive: true });
-    symlinkSync(root, join(this.#shipped, "node_modules", "d-engine"), "junction");
+    mkdirSync(join(this.project, "node_modules"), { recursive: true });
+    symlinkSync(root, join(this.project, "node_modules", "d-engine"), "junction");
     this.#blocks = blocks;
     this.#scenes = scenesOf(blocks);
-    for (const block of this.#scenes.flat()) this.#outcomes.set(block, withResolver());
+    for (const block of this.#scenes.flat()) this.#outcomes.set(block, Promise.withResolvers());
   }
 
-  /**
-   * @param options further options of the compiler
-   * @returns the compiler's errors, with their positions in the pages
-   */
-  async compile(options = {}): Promise<string[]> {
+  /** Returns the compiler's errors, with their positions in the pages. */
+  async compile(): Promise<string[]> {
     for (const scene of this.#scenes) await this.#chooseAddresses(scene);
     const programs = this.#blocks.filter(({ language }) => extensions[language] !== undefined);
     const texts = programs.map((block): [string, string] => [
@@ -56,15 +53,7 @@ export class Rehearsal {
     }
     writeFileSync(join(this.folder, "given.d.ts"), given);
     writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }));
-    // Check against the compiled packages, as an installed example would.
-    return compileFolder(this.folder, { allowJs: true, checkJs: true, outDir: "out", ...options });
-  }
-
-  /** Returns where these programs run: on `lib`, unless one of them imports a workspace by name. */
-  folderFor(programs: readonly string[]): string {
-    // The harness is a tool of the examples' tests, not a part of the product.
-    const workspace = /"@d-engine\/(?!harness")/;
-    return programs.some((text) => workspace.test(text)) ? this.folder : this.#shipped;
+    return compileFolder(this.folder, { allowJs: true, checkJs: true, outDir: "out" });
   }
 
   /** Starts running all scenes. */
@@ -103,8 +92,7 @@ export class Rehearsal {
   }
 
   async #play(scene: Scene, host: ExampleHost): Promise<void> {
-    const parent = this.folderFor(scene.map(({ code }) => code));
-    const folder = join(parent, `scene-${this.#scenes.indexOf(scene)}`);
+    const folder = join(this.project, `scene-${this.#scenes.indexOf(scene)}`);
     mkdirSync(folder);
     const address = this.#addresses.get(scene[0]!)?.get(shownAddress) ?? shownAddress;
     const shell = new Shell({
@@ -169,16 +157,3 @@ const given = `
 declare const engine: import("d-engine").EmbeddedEngine;
 declare const client: import("d-engine").EngineClient;
 `;
-
-interface PromiseWithResolver {
-  readonly promise: Promise<Outcome>;
-  readonly resolve: (outcome: Outcome) => void;
-}
-
-function withResolver(): PromiseWithResolver {
-  let resolve: (outcome: Outcome) => void = () => undefined;
-  const promise = new Promise<Outcome>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
-}

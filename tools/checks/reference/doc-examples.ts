@@ -63,7 +63,7 @@ export function checkExamples(
   reference = listPaths("docs/api").map(readText),
 ): string[] {
   mkdirSync(join(root, ".tmp"), { recursive: true });
-  // The folder has no manifest, so "d-engine" is the root package, whose types are in `lib`.
+  // Inside the checkout, the compiler finds the types of other libraries.
   const folder = mkdtempSync(join(root, ".tmp", "doc-examples-"));
   const specifiers = specifiersByName(reference);
   try {

@@ -35,8 +35,7 @@ export interface LockSocketOptions extends SocketOptions {
 export class LockSocket {
   readonly #system: LocalSystem;
   readonly #onYield: (() => void) | undefined;
-  /** Maps each connection to whether it has received our pid. */
-  readonly #connections = new Map<Socket, boolean>();
+  readonly #connections = new Set<Socket>();
   #socket: NamedSocket | undefined;
   #isHeld = false;
   #closed: Promise<void> | undefined;
@@ -79,12 +78,12 @@ export class LockSocket {
   }
 
   #announce(line: string): void {
-    for (const [socket, isGreeted] of this.#connections) if (isGreeted) socket.write(`${line}\n`);
+    for (const socket of this.#connections) socket.write(`${line}\n`);
   }
 
   #accept(socket: Socket): void {
     socket.unref();
-    this.#connections.set(socket, false);
+    this.#connections.add(socket);
     socket.on("error", () => socket.destroy());
     socket.on("close", () => this.#connections.delete(socket));
     if (this.#onYield !== undefined) socket.on("data", this.#onYield);
@@ -92,7 +91,6 @@ export class LockSocket {
   }
 
   #sendHandshake(socket: Socket, role: string): void {
-    this.#connections.set(socket, true);
     socket.write(`${this.#system.pid}\n${role}`);
     if (this.#isHeld) socket.write("held\n");
   }
@@ -102,7 +100,7 @@ export class LockSocket {
       await this.#socket!.removeName();
     } finally {
       const closed = this.#socket!.close();
-      for (const socket of this.#connections.keys()) socket.destroy();
+      for (const socket of this.#connections) socket.destroy();
       await closed;
     }
   }

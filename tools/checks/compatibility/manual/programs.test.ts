@@ -2,7 +2,6 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { LAST_RELEASE, MISSING_COMMIT } from "../../../faults/chaos/versions/old-build.ts";
-import { ROOT } from "../../../harness/index.ts";
 import { blocksOf } from "../../readme/blocks.ts";
 import { listPages, readBlocks } from "../../readme/pages.ts";
 import { findRefused } from "../../readme/refused.ts";
@@ -22,10 +21,6 @@ const lanes = 2;
 /** Generous, for a busy machine. A program normally takes a few seconds. */
 const timeout = 600_000;
 const hasShell = process.platform !== "win32";
-const lib = join(ROOT, "lib");
-const packedTypes = {
-  paths: { "d-engine": [join(lib, "index.d.cts")], "d-engine/*": [join(lib, "*.d.cts")] },
-};
 
 const released = readReleasedManual();
 const edited = released === undefined ? new Map<string, string>() : withEdits(released, BREAKS);
@@ -70,8 +65,8 @@ describe(`the programs of ${LAST_RELEASE.version}`, { timeout }, () => {
   it("type-check against today's packed types", async () => {
     const all = new Rehearsal(blocks);
     try {
-      expect(await all.compile(packedTypes)).toEqual([]);
-      expect(compileExamples(files, join(all.folder, "examples"), packedTypes)).toEqual([]);
+      expect(await all.compile()).toEqual([]);
+      expect(compileExamples(files, join(all.folder, "examples"))).toEqual([]);
     } finally {
       await all.end();
     }
@@ -96,7 +91,7 @@ describe(`the programs of ${LAST_RELEASE.version}`, { timeout }, () => {
     beforeAll(async () => {
       rehearsal = new Rehearsal(running);
       // The test above reports the errors.
-      await rehearsal.compile(packedTypes);
+      await rehearsal.compile();
       if (hasShell) rehearsal.start(lanes);
     }, timeout);
     // Also fails when a program leaves a handle open.
@@ -110,7 +105,7 @@ describe(`the programs of ${LAST_RELEASE.version}`, { timeout }, () => {
     });
 
     it.each(examples)("and pass their released tests: examples/%s", async (name) => {
-      const folder = join(rehearsal.folderFor([]), `example-${name}`);
+      const folder = join(rehearsal.project, `example-${name}`);
       expect(await runExample(files, name, folder)).toBeGreaterThan(0);
     });
   });

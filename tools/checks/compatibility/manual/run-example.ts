@@ -37,7 +37,7 @@ function ownProjects(files: Files): string[] {
  *
  * @returns the compiler's errors
  */
-export function compileExamples(files: Files, folder: string, options: object): string[] {
+export function compileExamples(files: Files, folder: string): string[] {
   const projects = ownProjects(files);
   const isChecked = (path: string) =>
     /^examples\/[^/]+\//.test(path) && !projects.some((project) => path.startsWith(project));
@@ -48,7 +48,7 @@ export function compileExamples(files: Files, folder: string, options: object): 
   writeFiles(folder, [["package.json", JSON.stringify({ type: "module" })]]);
   const strictness = { allowJs: true, checkJs: true, noImplicitAny: true };
   const output = { noEmit: true, allowImportingTsExtensions: true };
-  return compileFolder(folder, { ...strictness, ...output, ...options });
+  return compileFolder(folder, { ...strictness, ...output });
 }
 
 /**
