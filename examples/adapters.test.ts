@@ -38,7 +38,7 @@ it.each([
 );
 
 it("examples/nestjs installs, compiles and counts how often it has been started", () => {
-  // Build inside the checkout, so that our packages resolve.
+  // As deep inside the checkout as the example, which links to it.
   const checkout = join(import.meta.dirname, "..");
   mkdirSync(join(checkout, ".tmp"), { recursive: true });
   const folder = mkdtempSync(join(checkout, ".tmp", "nestjs-"));

@@ -76,7 +76,7 @@ describe("the packed file", () => {
   // An import keeps in memory all code that it may ever need. A limit in bytes would only follow the
   // product's size, so this lists the folders and libraries instead.
   const client = "base client codec platform proto raft rpc @bufbuild/protobuf";
-  const recipes = "base client codec coordination raft croner";
+  const recipes = "base client codec coordination croner";
   const engine = `adapters backup console etcd host jobs kv node server storage @opentelemetry/api
     aws4 bcryptjs bintrees prom-client smol-toml sorted-btree tdigest`;
   it.each([

@@ -11,14 +11,13 @@ const timeoutMs = 600_000; // the machine may be busy
 
 describe("a program bundled into one file", () => {
   it(
-    "runs an embedded engine, and explains why the console and ThreadedEngine are unavailable",
+    "runs an engine with its console and etcd API, and explains why threads are unavailable",
     async () => {
-      // Inside the checkout and below a manifest of its own, "d-engine" is the workspace.
+      // Inside the checkout, "d-engine" is the packed build.
       mkdirSync(join(root, ".tmp"), { recursive: true });
       const sources = mkdtempSync(join(root, ".tmp", "one-file-"));
       onTestFinished(() => rmSync(sources, { recursive: true, force: true }));
-      writeFileSync(join(sources, "package.json"), '{ "type": "module" }');
-      const main = join(sources, "main.js");
+      const main = join(sources, "main.mjs");
       writeFileSync(
         main,
         `import { EmbeddedEngine, SharedEngine, ThreadedEngine } from "d-engine";
@@ -33,7 +32,10 @@ describe("a program bundled into one file", () => {
           () => EmbeddedEngine.start({ dataDir: "./embedded", listen: adminListen, etcd: true }),
           () => ThreadedEngine.start("./threaded"),
           async () => queue(engine.client(), "q").work("./handler.mjs"),
-        ]) await start().catch(({ code, message }) => console.log(code, message));
+        ]) await start().then(
+          (started) => started.close().then(() => console.log("ran")),
+          ({ code, message }) => console.log(code, message),
+        );
         const logger = { info() {}, warn: (message) => console.log(message), error() {} };
         const member = await SharedEngine.start("./member", { listen: adminListen, logger });
         console.log((await member.client().put("k", "v")).revision);
@@ -42,14 +44,17 @@ describe("a program bundled into one file", () => {
       const folder = mkdtempSync(join(tmpdir(), "one-file-"));
       onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
       const file = join(folder, "main.mjs");
-      await build({ input: main, platform: "node", output: { file, format: "esm" } });
+      await build({
+        input: main,
+        platform: "node",
+        tsconfig: false,
+        output: { file, format: "esm" },
+      });
       const printed = await runTool(process.execPath, [file], { cwd: dirname(file) });
       expect(printed.split("\n")).toEqual([
         "v",
-        expect.stringMatching(
-          /^INVALID_REQUEST the console .* exclude its package from your bundle/,
-        ),
-        expect.stringMatching(/^INVALID_REQUEST the etcd API .* mark d-engine as external/),
+        "ran",
+        "ran",
         expect.stringMatching(/^INVALID_REQUEST a threaded engine .* mark d-engine as external/),
         expect.stringMatching(/^INVALID_REQUEST work: .* mark d-engine as external/),
         expect.stringMatching(/^the engine runs on the application's thread.* inThread: false/),

@@ -148,11 +148,12 @@ describe("a project that installed the archive", () => {
     async ({ typescript, modules, resolution }) => {
       const name = `typed-${typescript}-${resolution}`;
       // TypeScript 5.4 cannot read the current declarations of Node.js.
-      const types = typescript === "newest" ? "@types" : "@types-20";
+      const types = typescript === "newest" ? root : user.makeProject(`${name}-types`);
+      if (types !== root) await run(types, "npm", "install", "--prefer-offline", "@types/node@20");
       const compilerOptions = {
         ...{ target: "es2022", lib: ["es2022", "esnext.disposable"], strict: true, noEmit: true },
         ...{ module: modules, moduleResolution: resolution, skipLibCheck: false },
-        ...{ types: ["node"], typeRoots: [join(root, "node_modules", types)] },
+        ...{ types: ["node"], typeRoots: [join(types, "node_modules", "@types")] },
       };
       const cwd = user.makeProject(name, {
         "main.ts": typed,

@@ -274,7 +274,7 @@ export class ClusterBootstrap implements BootstrapGate {
    * outdated or because it was removed and the node ID is free to rejoin, or if this node has
    * abandoned it. Otherwise resolves to `undefined`, even if no member responds.
    *
-   * @throws EngineError `VERSION_MISMATCH` if a member runs a release before 0.6.0. Once the cluster
+   * @throws EngineError `VERSION_MISMATCH` if a member runs a release that is too old. Once the cluster
    *   has recorded the base level, such a member is only refused, and keeps no other from starting.
    */
   async objection(members: readonly Member[]): Promise<string | undefined> {

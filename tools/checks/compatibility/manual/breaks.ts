@@ -12,6 +12,10 @@ import type { Break } from "./released-manual.ts";
  */
 export const BREAKS: readonly Break[] = [
   {
+    why: "The setting had no effect, and an option that we would ignore is an error.",
+    gone: ["setting limits.grpc_framing"],
+  },
+  {
     why: "Storage uses the checksums of Node.js, so a wrong function cannot make a directory unreadable.",
     gone: [
       "d-engine FileStorageOptions.crc32",
