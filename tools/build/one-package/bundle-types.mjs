@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { build } from "rolldown";
 import { dts } from "rolldown-plugin-dts";
 import { DECLARATIONS, ENTRIES, lib, root } from "./entries.mjs";
@@ -13,7 +14,20 @@ export async function bundleTypes() {
     ),
     external: isForeign,
     checks: { bundlerTimings: false },
-    plugins: [dts({ dtsOnly: true, generator: "oxc", tsconfig: false })],
+    plugins: [forOldTypeScript, dts({ dtsOnly: true, generator: "oxc", tsconfig: false })],
     output: { dir: lib, entryFileNames: "[name].cjs", chunkFileNames: "types/[hash].cjs" },
   });
 }
+
+const iterator = JSON.stringify(join(import.meta.dirname, "async-iterator.d.ts"));
+
+/** Lets TypeScript 5.4 read the declarations. */
+const forOldTypeScript = {
+  name: "for-old-typescript",
+  transform: {
+    order: /** @type {const} */ ("pre"),
+    filter: { code: "AsyncIterableIterator<", id: { exclude: /async-iterator\.d\.ts$/ } },
+    /** @param {string} code */
+    handler: (code) => `${code}\nimport type { AsyncIterableIterator } from ${iterator};\n`,
+  },
+};
