@@ -4,7 +4,7 @@ import type { EngineError } from "../../../base/errors.ts";
  * A feature level specifies which commands a build can apply. All members must support a level
  * before its commands are proposed (rule: feature-levels).
  *
- * `BASE_LEVEL` is the level of 0.6.0. A member below it is refused, so its commands need nobody's
+ * `BASE_LEVEL` is the level of 0.6.0. A member below it is refused, so its commands need no
  * announcement. Stored data may still record a lower level.
  */
 export const FEATURE_LEVEL = 12;
