@@ -11,7 +11,6 @@ import type { FigureName } from "./judge/figures.ts";
 import { QUEUES } from "./queues/queues.ts";
 
 const root = join(import.meta.dirname, "..");
-/** `npm run test:long` builds it. */
 const main = join(root, "bench", "main.ts");
 
 /** Runs scenarios with `--quick`, checks that they clean up, and returns their results. */

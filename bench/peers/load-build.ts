@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { ROOT } from "../../tools/harness/index.ts";
 
 interface Entries {
   "d-engine": typeof import("d-engine");
@@ -13,6 +14,6 @@ export function loadBuild<Name extends keyof Entries>(
   name: Name,
   checkout: string | undefined,
 ): Entries[Name] {
-  const from = checkout === undefined ? import.meta.url : join(checkout, "package.json");
+  const from = join(checkout ?? ROOT, "package.json");
   return createRequire(from)(name) as Entries[Name];
 }
