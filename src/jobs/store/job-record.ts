@@ -233,8 +233,9 @@ export function isPrimeSuspect({ startedLast = 0, excused = 0 }: JobRecord): tru
   return startedLast >= 2 || excused >= 3 ? true : undefined;
 }
 
+/** Faster than a spread, because records come in many shapes. */
 export function changed(record: JobRecord, fields: Partial<JobRecord>): JobRecord {
-  return { ...record, ...fields };
+  return Object.assign({}, record, fields);
 }
 
 /** Returns the id under which the keys of a job's children are kept, once it has any. */
