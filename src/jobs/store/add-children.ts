@@ -99,10 +99,10 @@ async function readChild(ofParent: QueueChange, child: JobRecord) {
   return { open, ended, openKey, endedKey };
 }
 
-/** Whether a suspended child has yet to answer its cancellation. Only its end shows what it has undone. */
+/** Whether a child has yet to answer its cancellation. Only its end shows what it has undone. */
 async function isEnding({ ofParent, ofChildren }: Family, child: JobRecord): Promise<boolean> {
   const { open } = await readChild(ofParent, child);
-  const job = open?.isSuspended ? await ofChildren.load(open.id) : undefined;
+  const job = open && (await ofChildren.load(open.id));
   if (job === undefined || job.record.finishedAt !== undefined) return false;
   if (isUndoing(job.record) || job.claim?.entry.afterCancel === "undo") return true;
   return (await ofChildren.value(ofChildren.store.keys.cancellation(job.id))) !== undefined;

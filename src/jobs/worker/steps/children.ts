@@ -95,7 +95,9 @@ async function retryChildren(
 ): Promise<void> {
   const { open, ended } = childrenOf(run, call);
   const indexes: number[] = [];
-  for (const [index, { isSuspended }] of open) if (isSuspended) indexes.push(index);
+  // A child that was canceled along with this job is not marked as suspended, and may not have ended yet.
+  for (const [index, { isSuspended }] of open)
+    if (isSuspended || call.entry.isRetried) indexes.push(index);
   for (const [index, { error, isRetried }] of ended)
     if (error !== undefined && (isRetried || call.entry.isRetried)) indexes.push(index);
   if (indexes.length === 0 && !call.entry.isRetried) return;
