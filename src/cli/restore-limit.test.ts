@@ -53,8 +53,8 @@ describe("--until", () => {
   });
 
   it("says how it has read a local time, and refuses one that the clock skips or repeats", () => {
-    const zone = vi.spyOn(Temporal.Now, "timeZoneId").mockReturnValue("America/New_York");
-    onTestFinished(() => zone.mockRestore());
+    vi.stubEnv("TZ", "America/New_York");
+    onTestFinished(() => void vi.unstubAllEnvs());
     expect(() => read("2026-03-08 03:30")).toThrow("read as local time");
     for (const text of ["2026-03-08 02:30", "2026-11-01 01:30"])
       expect(() => read(text)).toThrow("skips or repeats");

@@ -41,7 +41,7 @@ it("reports a schedule that has stopped, even right after another warning", asyn
   await client.put("_coordination/schedule/s/record", "damaged");
   await expect.poll(() => outages(engine)).toEqual(["schedule s has stopped"]);
   expect(warnings).toEqual([
-    expect.stringMatching(/null prototype/),
+    expect.stringMatching(/an object without a message/),
     expect.stringMatching(/stopped because/),
   ]);
   await rare.close();

@@ -185,7 +185,7 @@ it("lists every export that takes a client or an engine", () => {
 describe.each([
   ...Object.entries(uses).map(([name, use]) => [name, "client", ...use] as const),
   ...Object.entries(usesOfEngine).map(([name, use]) => [name, "engine", ...use] as const),
-])("%s with a promise", (_, takes, use, expected) => {
+])("%s with a promise", (name, takes, use, expected) => {
   it("waits for the start, and also works after it", async () => {
     for (const isLate of [false, true]) {
       const start = await starting();
@@ -202,8 +202,11 @@ describe.each([
     warnings();
     const error = new Error("the directory is locked");
     const promise = Promise.reject(error);
-    await expect(use(promise)).rejects.toBe(error);
-    await expect(use(promise)).rejects.toBe(error);
+    // A handler reports to its logger, which gets a copy.
+    const isSame = (given: Error) =>
+      /Handler$/.test(name) ? given.stack === error.stack : given === error;
+    await expect(use(promise)).rejects.toSatisfy(isSame);
+    await expect(use(promise)).rejects.toSatisfy(isSame);
   });
 
   it("refuses a promise of something else", async () => {

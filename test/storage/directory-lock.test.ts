@@ -1,3 +1,4 @@
+// @group processes quick
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs/promises";

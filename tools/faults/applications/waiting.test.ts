@@ -124,7 +124,7 @@ it("a host of version 0.1.0 is reported as too old for guests", async () => {
   old.listen({ path: `/data/lock/${"0".repeat(16)}` });
   await stage.start();
   expect(stage.lines.join("\n")).toMatch(
-    /DATA_DIR_LOCKED: process 101 .*cannot share it: stop that process, or upgrade it/,
+    /DATA_DIR_LOCKED: process 101 .*cannot share it: stop that process first/,
   );
 });
 

@@ -215,6 +215,6 @@ describe("DiskReserve", () => {
   it("honors the heap quota that a member announces", () => {
     const { machine, refusalOf } = storeOn(GIB);
     machine.limits.room?.shareWith([{ heapBytes: 100, totalBytes: GIB }]);
-    expect(refusalOf(put("new", "v"))).toMatch(/a member has a quota .* on each member$/);
+    expect(refusalOf(put("new", "v"))).toMatch(/a member has a quota .* on each member;/);
   });
 });

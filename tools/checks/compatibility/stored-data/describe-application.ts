@@ -5,6 +5,7 @@ import * as ioredis from "../../../../src/adapters/ioredis/index.ts";
 import * as coordination from "../../../../src/coordination/index.ts";
 import { EmbeddedEngine, importKeys } from "../../../../src/index.ts";
 import * as jobs from "../../../../src/jobs/index.ts";
+import { nodeClock } from "../../../../src/store/storage/node/node-clock.ts";
 import {
   type Application,
   BACKUP_KEY,
@@ -34,6 +35,11 @@ export function describeApplication(folder: string): void {
     const application = {} as Application;
     beforeAll(async () => {
       vi.useFakeTimers({ toFake: ["Date"], now: recordedAt });
+      // A restored permit ends by the node's own clock, which fake timers do not reach.
+      if (source.endsWith("backup")) {
+        vi.spyOn(nodeClock, "wallMs").mockImplementation(() => Date.now());
+        vi.spyOn(nodeClock, "dateShiftMs").mockReturnValue(0);
+      }
       if (source === "directory") await fixture.unpack().then(() => fixture.open());
       else await openCopy(fixture, folder, source);
       const client = fixture.engines[0]!.client();
@@ -42,6 +48,7 @@ export function describeApplication(folder: string): void {
     afterAll(async () => {
       vi.useRealTimers();
       await fixture.remove();
+      vi.restoreAllMocks();
     });
 
     it("reads as the release read it", async () => {
