@@ -1,8 +1,6 @@
 // @group processes
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
-import { encodePut } from "../../src/wire/codec/put-command.ts";
-import { Slab } from "../../src/wire/codec/slab.ts";
 import { freePort } from "../../tools/harness/index.ts";
 import { engineIn, readyEngine, temporaryDirectory } from "./engine-in.ts";
 
@@ -14,7 +12,7 @@ describe("a TTL", () => {
     await expect.poll(() => client.getString("k"), { timeout: 5_000 }).toBeUndefined();
   });
 
-  it("cannot be used in a new cluster until every member has connected at least once", async () => {
+  it("can be used in a new cluster although a member has never connected", async () => {
     const base = temporaryDirectory();
     const ports = [await freePort(), await freePort(), await freePort()];
     const initialCluster = ports.map((port, at) => `${at + 1}=127.0.0.1:${port}`).join(",");
@@ -30,23 +28,7 @@ describe("a TTL", () => {
     const engines = await Promise.all([start(1), start(2)]);
     const { leaderId } = await engines[0].waitReady();
     const leader = engines[leaderId === 1 ? 0 : 1];
-    const client = leader.client();
-    await client.put("plain", "v");
-    // Ask the leader directly: a client would try other nodes and report the last error.
-    const early = leader.localNode.write(encodePut(new Slab(), bytes("k"), bytes("v"), 60_000));
-    await expect(early).rejects.toThrow("has not heard from node 3");
-    const third = await start(3);
-    const written = () =>
-      client.put("k", "v", { ttlMs: 60_000 }).then(
-        () => true,
-        () => false,
-      );
-    await expect.poll(written, { timeout: 10_000 }).toBe(true);
-    await third.close();
-    expect(await written()).toBe(true);
+    await leader.client().put("k", "v", { ttlMs: 60_000 });
+    expect(await leader.client().getString("k")).toBe("v");
   });
 });
-
-function bytes(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
-}

@@ -103,7 +103,9 @@ async function readChild(ofParent: QueueChange, child: JobRecord) {
 async function isEnding({ ofParent, ofChildren }: Family, child: JobRecord): Promise<boolean> {
   const { open } = await readChild(ofParent, child);
   const job = open && (await ofChildren.load(open.id));
-  if (job === undefined || job.record.finishedAt !== undefined) return false;
+  // Unless the child is suspended, it has ended since `open` was read, and the next try sees how.
+  if (job === undefined || job.record.finishedAt !== undefined)
+    return open !== undefined && !open.isSuspended;
   if (isUndoing(job.record) || job.claim?.entry.afterCancel === "undo") return true;
   return (await ofChildren.value(ofChildren.store.keys.cancellation(job.id))) !== undefined;
 }

@@ -1,6 +1,6 @@
 import { EngineError } from "../../base/errors.ts";
 import type { PartHealth } from "../../coordination/internal/part-health.ts";
-import type { WorkerCard } from "../core/presence.ts";
+import type { Presence, WorkerCard } from "../core/presence.ts";
 import { parse } from "../store/job-record.ts";
 
 /**
@@ -22,8 +22,9 @@ export class OldWorkers {
   }
 
   /** Whether this worker may take jobs. Once it has begun, it leaves no queue to an old worker. */
-  mayClaim(): boolean {
-    this.#hasBegun ||= this.#keys.size === 0;
+  mayClaim(presence: Pick<Presence, "membership">): boolean {
+    // The other workers are known once this one has joined.
+    this.#hasBegun ||= presence.membership !== undefined && this.#keys.size === 0;
     return this.#hasBegun;
   }
 

@@ -393,8 +393,7 @@ export class QueueWorker<Data> implements Worker {
   /** Returns how many jobs to claim while `ending` jobs end. */
   #wanted(ending: number): number {
     if (this.#state !== "running" || this.#claimer.isPaused) return 0;
-    // The other workers are known once this one has joined.
-    if (this.#presence.membership === undefined || !this.#oldWorkers.mayClaim()) return 0;
+    if (!this.#oldWorkers.mayClaim(this.#presence)) return 0;
     const { handlers } = this.#setup;
     const waiting = Math.min(waitingForRoomMax, this.#waitingForRoom.size);
     const running = this.#jobs.size;

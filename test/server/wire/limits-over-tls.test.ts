@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ServerCredentials } from "@grpc/grpc-js";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { silentLogger } from "../../../src/base/ports/logger.ts";
+import { ServerTls } from "../../../src/member/server/security/server-tls.ts";
 import { type NodePorts, nodePorts } from "../../../src/member/server/wire/node-ports.ts";
 import { PORT_DEFAULTS, type PortSettings } from "../../../src/member/server/wire/port-settings.ts";
 import { Authority, hasOpenssl, type Issued } from "../certificates.ts";
@@ -33,8 +33,10 @@ describe.runIf(hasOpenssl)("the limits on connections over TLS (needs openssl)",
 
   async function serve(limits: Partial<PortSettings>, settings = {}): Promise<void> {
     ports = nodePorts({ ...PORT_DEFAULTS, ...limits }, silentLogger, () => performance.now());
-    const pair = { private_key: issued.key, cert_chain: issued.cert };
-    const server = ServerCredentials.createSsl(null, [pair], false);
+    const server = new ServerTls(
+      { tlsClientAuth: "none", tlsMinVersion: "1.2" },
+      { cert: issued.cert, key: issued.key },
+    );
     const security = { server, secret: undefined };
     test = await startTestServer({ limits, ports, security });
     session = connect(`https://${test.server.address}`, { ca: authority.ca, settings });
