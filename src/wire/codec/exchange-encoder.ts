@@ -65,8 +65,10 @@ function fieldsOf(exchange: AnyExchange): string {
 function conditionsOf(tag: number, conditions: readonly ExchangeCondition[]): string {
   let fields = "";
   for (const one of conditions) {
-    const rangeEnd = one.rangeEnd === "" ? "" : text(0x12, one.rangeEnd);
-    fields += delimited(tag, text(0x0a, one.key) + rangeEnd + number(0x18, one.number));
+    let condition = text(0x0a, one.key);
+    if (one.rangeEnd !== "") condition += text(0x12, one.rangeEnd);
+    if (one.number !== 0) condition += number(0x18, one.number);
+    fields += delimited(tag, condition);
   }
   return fields;
 }
@@ -92,10 +94,15 @@ function trimOf({ index, keep, before, steps }: ExchangeTrim): string {
 
 function takeOf(take: ExchangeTake): string {
   let fields = text(0x0a, take.index) + stepsOf(take.steps) + number(0x18, take.count);
-  fields += conditionsOf(0x22, take.conditions) + conditionsOf(0x2a, take.limits);
+  // A plain queue leaves most of these fields empty, and every job needs an exchange.
+  if (take.conditions.length > 0) fields += conditionsOf(0x22, take.conditions);
+  if (take.limits.length > 0) fields += conditionsOf(0x2a, take.limits);
   for (const argument of take.arguments) fields += delimited(0x32, bytesOf(argument));
-  fields += text(0x3a, take.scarceField) + number(0x40, take.scarceMax);
-  return fields + text(0x4a, take.peek) + number(0x50, take.timeMs) + text(0x5a, take.secondIndex);
+  if (take.scarceField !== "") fields += text(0x3a, take.scarceField);
+  if (take.scarceMax !== 0) fields += number(0x40, take.scarceMax);
+  if (take.peek !== "") fields += text(0x4a, take.peek);
+  if (take.timeMs !== 0) fields += number(0x50, take.timeMs);
+  return fields + text(0x5a, take.secondIndex);
 }
 
 /** A worker sends the same steps with every exchange. */
